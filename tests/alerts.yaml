@@ -323,7 +323,7 @@ tests:
     - exp_labels: {severity: critical, network: hub, namespace: cosmos, policy: validators, pod: val-0}
       exp_annotations:
         summary: 'cosmos/val-0 is jailed'
-        description: 'It is not in the active set until a transaction releases it.'
+        description: 'It is not in the active set until it is unjailed. A tombstoned validator cannot be.'
         runbook_url: RUNBOOKS/ValidatorJailed.md
 - interval: 1m
   input_series:

@@ -139,7 +139,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.namespace }}/{{ $labels.pod }} is jailed'
-      description: 'It is not in the active set until a transaction releases it.'
+      description: 'It is not in the active set until it is unjailed. A tombstoned validator cannot be.'
       runbook_url: RUNBOOKS/ValidatorJailed.md
   - alert: DiskAlmostFull
     expr: 'max by (network, namespace, policy, pod) (mainstay_target_signal{signal="disk_used_ratio"}) > 0.89'

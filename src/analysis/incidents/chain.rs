@@ -2,6 +2,7 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
+    cause::describe_caution,
     incident::make_id,
     signal::{Mono, Now, words::number},
     snapshot::{NetworkSnapshot, OwnHalt},
@@ -83,6 +84,14 @@ pub fn describe_chain(
             .map(|head| format!(" at height {}", number(head.height)));
         let own_halt = network.own_halt.as_ref().filter(|_| kind == ChainStalled);
         let culprits = own_halt.map(|halt| format!(" without {}", halt.pods.join(", "))).unwrap_or_default();
+        // The announcement of a chain's restart often says to reset the data. A validator may be declared as a full node.
+        let may_replace_data = kind == Diverged
+            || (kind == ChainStalled && has_validators && own_halt.is_none_or(|halt| !halt.is_sequencer));
+        let advice = if may_replace_data && words.attention != Attention::None {
+            format!("{}; on a validator, {}", words.advice, describe_caution(network.plan.family))
+        } else {
+            words.advice.to_owned()
+        };
         Some(IncidentStatus {
             id: make_id(&network.plan.uid, kind.name(), condition.last_transition_time.0.as_second()),
             effect: format!("network {} {}{}{culprits}", network.plan.name, effect, height.unwrap_or_default()),
@@ -95,7 +104,7 @@ pub fn describe_chain(
             next: words.next.into(),
             next_at: due_at.clone().filter(|_| matches!(kind, UpgradeAtRisk | Upgrading)),
             attention: words.attention.name().into(),
-            advice: words.advice.into(),
+            advice,
             ..IncidentStatus::default()
         })
     };

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, sync::Arc};
 
 use jiff::Timestamp;
 use mainstay_core::{
-    cause::{Effect, EffectKind},
+    cause::{Effect, EffectKind, PodKind},
     health::HealthState,
     incident::{Extent, Handling, Outage, Outages, Urgency, patience},
     limitations::ServiceObstacle,
@@ -222,7 +222,7 @@ impl<'a> PolicyOutages<'a> {
             // The advice for a crash that follows a stall is the more useful one; that for a start is not.
             let is_later = outage.current.depth() == 0 && outage.current.cause != Cause::Starting;
             let diagnosis = if is_later { &outage.current } else { &outage.diagnosis };
-            return (attention, diagnosis.advice.clone());
+            return (attention, diagnosis.advise(PodKind::of(self.policy)));
         }
         let advice = if is_of_the_chain {
             "nothing for this pod".to_owned()

@@ -2,7 +2,7 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
-    cause::{Effect, advice},
+    cause::{Diagnosis, Effect},
     plan::{RecordedEvidence, Step},
 };
 use mainstay_resources::{
@@ -183,7 +183,7 @@ fn describe_record(together: &[ReplicaSteps<'_>], pods: &[String], ended: Option
         None if Step::of(&entry.spec.action) == Step::SwitchUpstream => format!("{subject} becomes the upstream"),
         None => format!("{subject}: planned {noun}"),
     };
-    let RecordedEvidence { diagnosis, trigger, rules, .. } = &*first.evidence;
+    let RecordedEvidence { diagnosis, trigger, rules, pod_kind, .. } = &*first.evidence;
     let of_rule = rules.first().map(|(_, evidence)| evidence);
     let evidence = diagnosis.as_ref().map(|of| &of.evidence).or(trigger.as_ref()).or(of_rule);
     let mut account = Account {
@@ -206,8 +206,8 @@ fn describe_record(together: &[ReplicaSteps<'_>], pods: &[String], ended: Option
     } else if ended.is_none()
         && together.iter().any(|steps| open.is_some() || steps.find_outcome() == Outcome::OperatorAlerted)
     {
-        let usual = advice(first.cause.unwrap_or(Cause::Unknown));
-        diagnosis.as_ref().map_or(usual, |of| &of.advice).clone_into(&mut account.advice);
+        let usual = Diagnosis::new(first.cause.unwrap_or(Cause::Unknown), "");
+        account.advice = diagnosis.as_ref().unwrap_or(&usual).advise(*pod_kind);
     }
     account
 }

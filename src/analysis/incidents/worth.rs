@@ -3,7 +3,7 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use jiff::Timestamp;
-use mainstay_core::cause::advice;
+use mainstay_core::cause::advise_against_recurrence;
 use mainstay_resources::reported::Cause;
 use serde::Serialize;
 
@@ -78,17 +78,5 @@ impl Worth {
         worth.longest_seconds_to_repair = times.iter().copied().max();
         worth.median_seconds_to_repair = (!times.is_empty()).then(|| median(times.into_iter().map(float)));
         worth
-    }
-}
-
-/// The usual advice ends one incident, and may not prevent the next.
-const fn advise_against_recurrence(cause: Cause) -> &'static str {
-    match cause {
-        Cause::Hung | Cause::Stalled | Cause::Failing => {
-            "compare the logs from before each incident, and look for a later release"
-        }
-        Cause::MachineLost => "check the machines, or run the pods on others",
-        Cause::DataCorrupt => "check the disks, and that the pods have enough time to stop",
-        _ => advice(cause),
     }
 }

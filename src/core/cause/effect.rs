@@ -26,6 +26,7 @@ pub enum EffectKind {
     Diverged,
     StoppedAtUpgrade,
     Jailed,
+    Slashed,
     NoSignatures,
     NoAttestations,
     NoVotes,
@@ -60,7 +61,8 @@ impl Effect {
             S::Head | S::HeadAge | S::Round | S::RoundAge => EffectKind::NoBlocks,
             S::HeadLag | S::BlockTimeSkew | S::Syncing | S::SyncRate | S::SyncRemaining => EffectKind::Behind,
             S::BlockHash | S::AppHash => EffectKind::Diverged,
-            S::Jailed | S::Tombstoned => EffectKind::Jailed,
+            S::Jailed => EffectKind::Jailed,
+            S::Tombstoned => EffectKind::Slashed,
             S::LastSignedAge | S::Signing | S::DutiesLost | S::SignerAnswers | S::BeaconNodes => {
                 EffectKind::NoSignatures
             }
@@ -80,8 +82,13 @@ impl Effect {
 
     /// Whether it says by itself if a validator signs.
     pub const fn is_about_signatures(self) -> bool {
-        use EffectKind::{Jailed, MissesBlocks, NoAttestations, NoSignatures, NoVotes, SignsWithoutAnswers};
-        matches!(self.kind, Jailed | NoSignatures | NoAttestations | NoVotes | MissesBlocks | SignsWithoutAnswers)
+        use EffectKind::{
+            Jailed, MissesBlocks, NoAttestations, NoSignatures, NoVotes, SignsWithoutAnswers, Slashed,
+        };
+        matches!(
+            self.kind,
+            Jailed | Slashed | NoSignatures | NoAttestations | NoVotes | MissesBlocks | SignsWithoutAnswers
+        )
     }
 
     /// That of several pods: the kind that most of them have, and of two such the first.
@@ -112,7 +119,8 @@ impl Effect {
             EffectKind::Behind => (is, "behind the chain"),
             EffectKind::Diverged => (does_not, "agree with the chain"),
             EffectKind::StoppedAtUpgrade => (is, "stopped at an upgrade"),
-            EffectKind::Jailed => (is, "out of the validator set"),
+            EffectKind::Jailed => (is, "jailed"),
+            EffectKind::Slashed => (is, "slashed for a double signature"),
             EffectKind::NoSignatures => (does_not, "sign"),
             EffectKind::NoAttestations => (does_not, "attest"),
             EffectKind::NoVotes => (does_not, "vote"),

@@ -1,5 +1,6 @@
 //! PURE. Why a target does not work: a cause, its evidence in plain words, and what a person can do.
 
+mod advice;
 mod effect;
 mod log;
 
@@ -9,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::signal::text::first_bytes;
 
+pub use advice::{PodKind, advise_against_recurrence, describe_caution};
 pub use effect::{Effect, EffectKind};
 pub use log::{LogEnd, LoggedCause, NeededUpgrade};
 pub use mainstay_resources::reported::Cause;
@@ -21,12 +23,16 @@ const LONGEST: usize = 400;
 pub struct Diagnosis {
     pub cause: Cause,
     pub evidence: String,
-    /// What a person can do.
-    pub advice: String,
+    /// In place of the usual advice for its cause and its pod. Read it through [`Self::advise`].
+    #[serde(rename = "advice")]
+    pub(crate) own_advice: String,
     /// Whether it cannot go away by itself, nor by a restart.
     pub lasting: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_guess: bool,
+    /// Whether its pod has shown a signing key or may have one, whatever its role.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_sign: bool,
 }
 
 impl Diagnosis {
@@ -35,9 +41,10 @@ impl Diagnosis {
         Self {
             cause,
             evidence: first_bytes(evidence.as_ref(), LONGEST).to_owned(),
-            advice: advice(cause).to_owned(),
+            own_advice: String::new(),
             lasting: is_lasting(cause),
             is_guess: false,
+            may_sign: false,
         }
     }
 
@@ -53,7 +60,7 @@ impl Diagnosis {
 
     #[must_use]
     pub fn with_advice(self, advice: &str) -> Self {
-        Self { advice: advice.to_owned(), ..self }
+        Self { own_advice: advice.to_owned(), ..self }
     }
 
     /// How much it explains: 0 nothing, 1 a symptom, 2 a guess at the reason for a symptom, 3 that reason.
@@ -104,44 +111,5 @@ pub const fn label(cause: Cause) -> &'static str {
         Cause::Wallet => "wallet nearly empty",
         Cause::Configuration => "wrong configuration",
         Cause::Unknown => "cause unknown",
-    }
-}
-
-/// What a person has to keep in mind beside the advice, if the pod signs.
-pub const fn caution(cause: Cause) -> Option<&'static str> {
-    match cause {
-        Cause::MachineLost => Some("start no second signer before that"),
-        Cause::DataCorrupt | Cause::WrongState => Some("keep its signing state"),
-        _ => None,
-    }
-}
-
-/// What a person can usually do about a cause.
-pub const fn advice(cause: Cause) -> &'static str {
-    match cause {
-        Cause::Hung => "read the pod's log and check its load; delete the pod if the process is stuck",
-        Cause::Stalled => {
-            "read the pod's log: restore its data if it rejects a block, and compare its release with the chain's"
-        }
-        Cause::Behind => "check its disk, CPU and peers; restore a recent snapshot if it cannot catch up",
-        Cause::Failing => "read the pod's log, and that of a proxy in front of the node",
-        Cause::Overloaded => "add replicas, or limit the requests of clients; a restart does not help",
-        Cause::Starting => "read the pod's log and events; a restart would begin the start again",
-        Cause::Upstream => "check the peers or RPC endpoints that it reads from, and give it others",
-        Cause::Partner => "repair the signer or client that it needs, and the connection to it",
-        Cause::MachineLost => "repair the machine, or remove its Node once it is off",
-        Cause::DiskFull => "enlarge the volume, or prune the data",
-        Cause::OutOfMemory => "raise the container's memory limit, or reduce its caches",
-        Cause::DataCorrupt => "restore the data from a snapshot",
-        Cause::WrongState => "compare its release with the chain's, then roll back or restore its data",
-        Cause::UpgradeNeeded => "install the release that the chain needs",
-        Cause::BadRelease => {
-            "read the pod's log; go back to the former release unless this one has migrated the data, or use a later one"
-        }
-        Cause::ChainHalted => "follow the announcements of the chain; a restart does not help",
-        Cause::Key => "find out where else the key runs and why it misses duties before it signs again",
-        Cause::Wallet => "fund the wallet",
-        Cause::Configuration => "correct the settings of the pod, or the telemetry of the policy",
-        Cause::Unknown => "read the pod's log and events",
     }
 }

@@ -59,7 +59,12 @@ impl Fleet {
         let case = Case {
             policy,
             target,
-            symptoms: &symptoms(entry, &view(&self.networks, policy, &entry.voter, now.mono), now.mono),
+            symptoms: &symptoms(
+                entry,
+                &view(&self.networks, policy, &entry.voter, now.mono),
+                self.has_signed(&key, &entry.pod),
+                now.mono,
+            ),
             lost_machine: None,
             chain_halted: self.networks.get(&policy.network)?.chain.stalled_since(now.mono).is_some(),
             shared_fault: None,
@@ -80,7 +85,7 @@ impl Fleet {
             let target = entry.targets.get(&of.facts.uid)?;
             let is_doubtful = of.facts.health.kind != HealthState::Healthy || target.pod.terminating;
             let view = is_doubtful.then(|| view(&self.networks, policy, &target.voter, now))?;
-            Some((of.facts.uid.clone(), symptoms(target, &view, now)))
+            Some((of.facts.uid.clone(), symptoms(target, &view, self.has_signed(&key, &target.pod), now)))
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
         let chain_alert = self.network(&policy.network, now).and_then(|network| {
@@ -109,7 +114,7 @@ fn has_answered(target: &TargetEntry) -> bool {
     values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0) || values.peak(Signal::Head).is_some()
 }
 
-fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
+fn symptoms(target: &TargetEntry, view: &NetworkView, has_signed: bool, now: Mono) -> Symptoms {
     let values = &target.state.latest_values;
     let micros = |signal| target.state.read(signal, view, now).known().and_then(|sample| sample.value.micros());
     let problem = |signal| match values.read(signal, now) {
@@ -140,5 +145,7 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, now: Mono) -> Symptoms {
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]
             .into_iter()
             .find_map(|(signal, offline)| (micros(signal) == Some(offline)).then_some(signal)),
+        is_jailed: micros(Signal::Jailed).map(|jailed| jailed > 0),
+        has_signed,
     }
 }

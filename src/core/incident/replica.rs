@@ -218,7 +218,7 @@ impl Outage {
         };
         let is_in_a_loop = find_crash_loop(case).is_some();
         let diagnosis = if self.keeps_crashing() && !is_in_a_loop && !explains_exit(&diagnosis) {
-            Diagnosis::of_repeated_crashes(pod)
+            Diagnosis { may_sign: diagnosis.may_sign, ..Diagnosis::of_repeated_crashes(pod) }
         } else {
             diagnosis
         };

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, collections::BTreeMap};
 
 use super::{MINUTE, Outage, Outages, is_replaced, patience};
 use crate::{
-    cause::{Cause, Diagnosis},
+    cause::{Cause, Diagnosis, PodKind},
     health::HealthState,
     policy::Policy,
     signal::Mono,
@@ -85,7 +85,7 @@ impl Outages {
             cause: kept.map_or(first.cause, |kept| kept.cause),
             depth: kept.map_or(first.depth(), |kept| kept.depth),
             text,
-            advice: first.advice,
+            advice: first.advise(PodKind::of(&snapshot.policy)),
         })
     }
 

@@ -7,7 +7,7 @@ use serde_json::{Value as Json, json};
 
 use super::{Handling, Outage, Outages, Urgency};
 use crate::{
-    cause::Diagnosis,
+    cause::{Diagnosis, PodKind},
     fleet::{Fleet, TargetKey, Touched, testing},
     plan::Refusal,
     pod::PodView,
@@ -42,6 +42,8 @@ pub struct Bench {
     pub halted: bool,
     pub wanted: Option<bool>,
     pub lost_machine: bool,
+    /// What `node-0` reports beside its head.
+    pub values: Vec<(Signal, u64)>,
     /// Since the last call of `run` began.
     pub second: u64,
     pub height: u64,
@@ -67,6 +69,7 @@ impl Bench {
             halted: false,
             wanted: None,
             lost_machine: false,
+            values: Vec::new(),
             second: 0,
             height: 10_000,
             elapsed: 0,
@@ -132,7 +135,7 @@ impl Bench {
         }
         for (index, pod) in pods.iter().enumerate() {
             let unusable = |why: Unknown| poll(Err(why.clone()), Err(why));
-            let poll = match answer(index, self.second) {
+            let mut poll = match answer(index, self.second) {
                 Answer::Well => poll(Ok(1), Ok(height)),
                 Answer::Silent => poll(Ok(0), Err(Unknown::NoAnswer)),
                 Answer::Hung => Poll { timeout: Some(Timeout::Answer), ..poll(Ok(0), Err(Unknown::NoAnswer)) },
@@ -147,6 +150,8 @@ impl Bench {
                 }
                 Answer::NotAsked => continue,
             };
+            let values = self.values.iter().filter(|_| index == 0);
+            poll.values.extend(values.map(|(signal, value)| (*signal, Ok(Value::Whole(*value)))));
             let key = TargetKey { policy: Key::of(&self.policy), uid: pod.uid.clone() };
             self.fleet.store(&key, "rpc", &poll, now, &mut Touched::default());
         }
@@ -183,6 +188,11 @@ impl Bench {
     /// The current diagnosis of `node-0`.
     pub fn diagnosis(&self) -> Diagnosis {
         self.snapshot.as_ref().unwrap().targets[0].facts.outage.diagnosis.clone().unwrap()
+    }
+
+    /// The advice in the page about `node-0`.
+    pub fn advise(&self) -> String {
+        self.outage().diagnosis.advise(PodKind::of(&self.policy))
     }
 
     /// Whether a step is due for `node-0` by its trigger.

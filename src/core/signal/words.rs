@@ -39,9 +39,7 @@ const fn find_words(signal: Signal) -> Option<(&'static str, &'static str)> {
         S::Signing => ("In the active set", "its key is in the active set|its key is not in the active set"),
         S::Jailed => ("Jailed", "its validator is jailed or delinquent|its validator is not jailed"),
         S::Tombstoned => ("Tombstoned", "its key was punished for a double signature|its key is not tombstoned"),
-        S::DutiesLost => {
-            ("Duties lost", "the key that it signed with is gone or no longer active|it has lost no duties")
-        }
+        S::DutiesLost => ("Duties lost", "it has signed before, and has lost its duties|it has lost no duties"),
         S::SignerAnswers => ("Signer answers", "its signer answers|its signer does not answer"),
         S::LastSignedAge => ("Time without a signature", "it has not signed for {}"),
         S::DiskUsedRatio => ("Disk used", "its disk is {} full"),

@@ -38,3 +38,34 @@ fn first_alert_has_the_effect_the_cause_and_whether_to_get_up() {
         }
     }
 }
+
+/// Of a fault that no restart ends.
+fn read_first_page(role: &str, fault: &str, cause: &str) -> String {
+    let report = super::run(&format!(
+        "network: {{family: CometBFT, references: 2}}, workloads: [{{name: pod, role: {role}}}],
+         events: [{{fault: {fault}}}], expect: alert, causes: [{cause}], for: 20m"
+    ));
+    report.pages[0].text.clone()
+}
+
+#[test]
+fn page_about_the_data_of_a_validator_names_its_signing_state() {
+    let crash = "{crashLoop: {message: 'panic: wrong Block.Header.AppHash'}}";
+    for (fault, cause) in [("stalled", "Stalled"), (crash, "WrongState")] {
+        let text = read_first_page("Validator", fault, cause);
+        assert!(text.contains("priv_validator_state.json") && !text.contains("resync it"), "{text}");
+    }
+}
+
+#[test]
+fn relayer_is_not_told_to_restore_a_snapshot() {
+    let crash = "{crashLoop: {message: 'database disk image is malformed'}}";
+    let text = read_first_page("Relayer", crash, "DataCorrupt");
+    assert!(text.contains("damaged data") && !text.contains("snapshot") && !text.contains("signing"), "{text}");
+}
+
+#[test]
+fn validator_without_voting_power_is_not_told_to_restore_its_key() {
+    let text = read_first_page("Validator", "losesKey", "Key");
+    assert!(text.contains("may be jailed") && text.contains("unjail") && !text.contains("restore"), "{text}");
+}

@@ -64,8 +64,11 @@ fn find_effect_on_validator(case: &Case<'_>, on_node: Effect) -> Effect {
     // The member of a failover group may be a standby.
     let cannot_sign = matches!(on_node.kind, EffectKind::Down | EffectKind::StoppedAtUpgrade)
         && policy.escalation.failover.is_none();
-    if shows(EffectKind::Jailed) {
-        EffectKind::Jailed.into()
+    if shows(EffectKind::Slashed) {
+        EffectKind::Slashed.into()
+    } else if shows(EffectKind::Jailed) {
+        // Solana has no jail: a delinquent validator returns with its next vote.
+        if policy.family == Family::Solana { EffectKind::NoVotes } else { EffectKind::Jailed }.into()
     } else if facts.pace == Some(Pace::Signs) {
         EffectKind::SignsWithoutAnswers.into()
     } else if case.target.owes_attestation {

@@ -5,6 +5,7 @@
 
 mod comparison;
 mod effect;
+mod key;
 mod pod;
 mod release;
 mod shared;
@@ -12,10 +13,10 @@ mod signals;
 
 use std::sync::Arc;
 
-use mainstay_resources::{policy::Role, reported::Cause};
+use mainstay_resources::reported::Cause;
 
 use crate::{
-    cause::{Diagnosis, LoggedCause, advice, caution},
+    cause::{Diagnosis, LoggedCause},
     pod::PodView,
     policy::Policy,
     signal::{Fault, Mono, Now, Progress, Signal, Unknown},
@@ -32,6 +33,7 @@ pub use shared::SharedFault;
 
 /// What is known of a target beside its health.
 #[derive(Clone, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Symptoms {
     pub pod: Arc<PodView>,
     /// Whether this pod has ever answered this process.
@@ -56,6 +58,10 @@ pub struct Symptoms {
     pub disk_is_full: bool,
     /// The signal by which it reports that its signer or its execution client is offline.
     pub offline_partner: Option<Signal>,
+    /// `None` if no source says.
+    pub is_jailed: Option<bool>,
+    /// Whether its replica has ever shown a signing key.
+    pub has_signed: bool,
 }
 
 impl Symptoms {
@@ -105,15 +111,8 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
         .unwrap_or_else(|| signals::rules(case));
     let mut found = comparison::refine(case, release::refine(case, pod::refine(case, found)));
     if let Some(obstacle) = case.target.facts.restart_obstacle.as_ref().filter(|_| found.depth() == 1) {
-        found.advice.clone_from(obstacle);
+        found.own_advice.clone_from(obstacle);
     }
-    // A failover group fences its former signer itself.
-    let is_fenced = found.cause == Cause::MachineLost
-        && case.policy.escalation.failover.is_some()
-        && case.target.missed_blocks == 0;
-    let signs = matches!(case.policy.role, Role::Validator | Role::Signer) && !is_fenced;
-    if let Some(caution) = caution(found.cause).filter(|_| signs && found.advice == advice(found.cause)) {
-        found.advice.extend(["; ", caution]);
-    }
+    found.may_sign = case.symptoms.has_signed || case.target.facts.possible_key.is_some();
     found
 }

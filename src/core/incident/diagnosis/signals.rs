@@ -1,6 +1,11 @@
 //! Causes that the answers of a target, its rules and its chain show.
 
-use mainstay_resources::policy::{Role, Severity};
+use mainstay_resources::{
+    Family,
+    policy::{Role, Severity},
+};
+
+use super::key;
 
 use crate::{
     cause::{Cause, Diagnosis},
@@ -57,13 +62,7 @@ const fn find_advice(signal: Signal) -> Option<&'static str> {
     Some(match signal {
         S::FeedAge | S::FeedOverdue => ORACLE_ADVICE,
         S::LastSignedAge => "read the logs of the pod and of its signer, and check its peers and its clock",
-        S::RelayBacklog | S::RelayBacklogAge | S::RelayWorkers => {
-            "read the pod's log, and check the nodes that it reads from, and its wallet"
-        }
         S::DerivationAge => "read the pod's log, and check its L1 node and its L1 beacon node",
-        S::DutiesLost => {
-            "restore its key, unless that signs elsewhere now; if this is intended, annotate the pod with mainstay.dev/expect-duties=false"
-        }
         S::BeaconNodes => "repair its beacon nodes, or give it others",
         S::ClientExpiry => "update the light client, and check why the relayer does not",
         S::ClockOffset => "check the time synchronisation of its machine",
@@ -73,13 +72,18 @@ const fn find_advice(signal: Signal) -> Option<&'static str> {
 
 impl Diagnosis {
     /// What the breach of a rule shows by itself.
-    pub fn of_finding(finding: &Finding) -> Option<Self> {
+    pub fn of_finding(finding: &Finding, family: Family) -> Option<Self> {
         let signal = finding.signal?;
         // A relayer that is stuck gets no events either.
         let is_guess = matches!(signal, Signal::RelayEventsAge | Signal::RelayLag);
         let diagnosis = Self { is_guess, ..Self::new(find_cause(signal)?, &finding.evidence) };
-        Some(if let Some(advice) = find_advice(signal) { diagnosis.with_advice(advice) } else { diagnosis })
+        let advice = find_advice(signal).map(str::to_owned).or_else(|| key::find_advice(signal, family));
+        Some(diagnosis.with_advice(&advice.unwrap_or_default()))
     }
+}
+
+fn explain_finding(case: &Case<'_>, finding: &Finding) -> Option<Diagnosis> {
+    key::explain_lost_power(case, finding).or_else(|| Diagnosis::of_finding(finding, case.policy.family))
 }
 
 /// What no restart repairs. A warning is enough, unless it is about the future.
@@ -98,7 +102,9 @@ pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
         finding.firing && (finding.severity >= Severity::Critical || finding.signal == Some(Signal::DiskUsedRatio))
     };
     let findings = case.target.facts.health.findings.iter();
-    findings.filter(counts).filter_map(Diagnosis::of_finding).find(|diagnosis| diagnosis.lasting)
+    let explained = findings.filter(counts).filter_map(|finding| Some((finding, explain_finding(case, finding)?)));
+    let lasting = explained.filter(|(_, diagnosis)| diagnosis.lasting);
+    lasting.min_by_key(|(finding, _)| key::rank_punishment(finding)).map(|(_, diagnosis)| diagnosis)
 }
 
 /// During a halt or an upgrade, every node of the chain stands.
@@ -237,7 +243,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     {
         return before.clone();
     }
-    match Diagnosis::of_finding(finding) {
+    match explain_finding(case, finding) {
         Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
             Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))
         }

@@ -1,4 +1,6 @@
-use super::Cause;
+use serde_json::json;
+
+use super::{Cause, Signal};
 use crate::incident::testing::{
     Answer::{self, Behind, NotAsked, OtherChain, Silent, Stuck, Well},
     Bench,
@@ -88,4 +90,59 @@ fn port_on_which_no_pod_has_answered_is_a_matter_of_configuration() {
     assert_eq!(bench.diagnosis().cause, Cause::Starting);
     bench.run(300, |_| Silent);
     assert_eq!(bench.diagnosis().cause, Cause::Configuration);
+}
+
+/// A validator that has signed, and has had no voting power for five minutes.
+fn lose_voting_power(reported: &[(Signal, u64)]) -> Bench {
+    let mut bench = Bench::of(1, &json!({"role": "Validator"}));
+    bench.values = vec![(Signal::Signing, 1)];
+    bench.run(60, |_| Well);
+    bench.values = [&[(Signal::Signing, 0)], reported].concat();
+    bench.run(300, |_| Well);
+    bench
+}
+
+#[test]
+fn jailed_validator_is_called_jailed_also_with_a_new_pod() {
+    let mut bench = lose_voting_power(&[(Signal::Jailed, 1), (Signal::MissedRatio, 1)]);
+    for _ in 0..2 {
+        let (outage, advice) = (bench.outage(), bench.advise());
+        assert_eq!(outage.effect.describe(1), "is jailed");
+        assert!(outage.diagnosis.evidence.contains("is jailed"), "{}", outage.diagnosis);
+        assert!(advice.starts_with("find out why it was jailed") && advice.contains("then unjail"), "{advice}");
+        bench.pods[0] = bench.new_pod(0);
+        bench.run(600, |_| Well);
+    }
+}
+
+#[test]
+fn tombstoned_validator_is_not_to_be_unjailed() {
+    let bench = lose_voting_power(&[(Signal::Jailed, 1), (Signal::Tombstoned, 1)]);
+    assert_eq!(bench.outage().effect.describe(1), "is slashed for a double signature");
+    assert!(bench.advise().starts_with("it is tombstoned, and cannot be unjailed"), "{}", bench.advise());
+}
+
+#[test]
+fn lost_voting_power_may_be_a_jail_unless_the_chain_says_otherwise() {
+    for (reported, may_be_jailed) in [(&[][..], true), (&[(Signal::Jailed, 0)], false)] {
+        let bench = lose_voting_power(reported);
+        let (evidence, advice) = (&bench.outage().diagnosis.evidence, bench.advise());
+        assert_eq!(evidence.contains("may be jailed, which Mainstay cannot read"), may_be_jailed, "{evidence}");
+        assert_eq!(advice.contains("then unjail"), may_be_jailed, "{advice}");
+        assert!(!advice.contains("restore"), "{advice}");
+    }
+}
+
+#[test]
+fn stalled_full_node_that_has_had_voting_power_is_to_keep_its_signing_state() {
+    for power in [0, 1] {
+        let mut bench = Bench::full_nodes(2);
+        bench.values = vec![(Signal::Signing, power)];
+        bench.run(10, |_| Well);
+        bench.values.clear();
+        bench.run(400, |_| Stuck(10_026));
+        let advice = bench.advise();
+        assert!(advice.contains("restore its data"), "{advice}");
+        assert_eq!(advice.contains("priv_validator_state.json"), power > 0, "{advice}");
+    }
 }

@@ -38,7 +38,7 @@ pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
         SyncFacts::MovedAt(moved_at) => moved_at.max(target.head_risen_at),
         SyncFacts::Nothing => {
             return Blocked::because(
-                "the node reports no progress of its first sync: delete the pod yourself if its log shows that it is stuck",
+                "the node reports no progress of its first sync: delete the pod yourself if its log shows that it is stuck, and keep any signing state",
             );
         }
     };

@@ -9,7 +9,7 @@ pub(crate) fn threshold_holds(facts: &Facts<'_>) -> Option<Blocked> {
     let QuorumFacts { threshold, others } = facts.target.quorum?;
     let Some(threshold) = threshold else {
         return Blocked::because(
-            "it may still take part in a quorum whose threshold is unknown: write guard.quorum, or delete the pod yourself",
+            "it may still take part in a quorum whose threshold is unknown: write guard.quorum, or delete the pod yourself and keep its signing state",
         );
     };
     // The polls show the end of another member only seconds after its step.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
+    cause::PodKind,
     fleet::Excluded,
     health::{Finding, HealthState},
     plan::{self, Decision, Guard, Outlook, Step},
@@ -70,12 +71,15 @@ fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -
     NodeHealthPolicyStatus {
         observed_generation: Some(snapshot.policy.generation),
         counts,
-        targets: unwell.take(MOST_TARGETS).map(|decided| target_status(decided, now)).collect(),
+        targets: unwell
+            .take(MOST_TARGETS)
+            .map(|decided| target_status(decided, PodKind::of(&snapshot.policy), now))
+            .collect(),
         ..NodeHealthPolicyStatus::default()
     }
 }
 
-fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
+fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetStatus {
     let facts = &decided.target.facts;
     let health = &facts.health;
     // A warning about a signal repeats the value that its critical rule has.
@@ -94,7 +98,7 @@ fn target_status(decided: &Decided<'_>, now: Now) -> TargetStatus {
         pod: facts.pod.clone(),
         cause: diagnosis.map(|of| of.cause.name().to_owned()).unwrap_or_default(),
         cause_message: diagnosis.map(|of| of.evidence.clone()).unwrap_or_default(),
-        advice: diagnosis.map(|of| of.advice.clone()).unwrap_or_default(),
+        advice: diagnosis.map(|of| of.advise(pod_kind)).unwrap_or_default(),
         verdict: health.kind.name().to_owned(),
         since: Some(time(now.wall_of(health.since))),
         evidence: evidence.chars().take(MOST_TEXT).collect(),
