@@ -2,11 +2,13 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
+use axum::{Json, Router, routing::get};
 use mainstay_operator::cluster::signing::{read_identity, write_record};
 use mainstay_signer::{counts::Counts, registry::Identity, status_server};
 use mainstay_signing::{
     Activation, Boot, Epoch, Height, LaunchedSigner, Phase, Record,
     signing::{Launcher, Me},
+    watermark::BeaconClock,
 };
 use mainstay_test_support::{
     requests::{create, dry_run, patch, wait_for_condition, wait_for_object},
@@ -15,7 +17,7 @@ use mainstay_test_support::{
 use serde_json::{Value, json};
 
 use crate::api_server::fixtures::{
-    example::{Example, GROUP, NAMESPACE, failover_values, pod_path},
+    example::{Example, GROUP, NAMESPACE, NETWORK, failover_values, pod_path},
     installation::allow_unknown_fields,
     operator::{Flags, Operator},
     orders::INIT,
@@ -38,6 +40,17 @@ fn identity(key: usize, group: &str, additional: &BTreeSet<String>) -> Value {
         "spec": {"network": "demo", "namespace": NAMESPACE, "group": group, "additionalKeys": additional}})
 }
 
+/// A reference that knows only the chain's constants.
+async fn add_beacon_node(example: &Example) {
+    let constants = json!({"data": {"CONFIG_NAME": "demo-1", "SECONDS_PER_SLOT": "12", "SLOTS_PER_EPOCH": "32",
+        "genesis_time": "1700000000", "genesis_validators_root": "0x01"}});
+    let answer = get(async move || Json(constants.clone()));
+    let routes =
+        Router::new().route("/eth/v1/config/spec", answer.clone()).route("/eth/v1/beacon/genesis", answer);
+    let url = format!("http://{}", example.server.serve(routes).await);
+    example.patch(NETWORK, &json!({"spec": {"references": [{"name": "beacon", "url": url}]}})).await;
+}
+
 /// The example's group with the keys 0 to 99, and its operator.
 struct Group {
     _operator: Operator,
@@ -56,6 +69,7 @@ impl Group {
         for object in others.iter().chain([&identity(0, "val", &keys(1..100))]) {
             create(&example.server.client, object).await;
         }
+        add_beacon_node(&example).await;
         let spec = json!({"identity": name(0), "automatic": true, "handover": {"gate": null, "keymanager": {}}});
         example.patch(GROUP, &json!({"spec": spec})).await;
         let counts = Counts::default();
@@ -79,9 +93,9 @@ impl Group {
         read.unwrap().record.unwrap().unwrap()
     }
 
-    /// Waits for a signing term, and returns its record.
+    /// Waits for a signing term and the chain's clock, and returns their record.
     async fn wait_for_term(&self, epoch: u64) -> Record {
-        let begun = |record: &Record| record.term.epoch.0 == epoch;
+        let begun = |record: &Record| record.term.epoch.0 == epoch && BeaconClock::of(record).is_some();
         eventually("the term begins", async || Some(self.record().await).filter(begun).ok_or("not yet")).await
     }
 

@@ -48,7 +48,8 @@ impl Node {
             "getVoteAccounts" => json!({"current": [{"nodePubkey": "other", "lastVote": slot}],
                 "delinquent": [{"nodePubkey": SOLANA_IDENTITY, "lastVote": last_vote}]}),
             "syncing" => json!({"head_slot": slot.to_string(), "is_syncing": false}),
-            "spec" => json!({"SECONDS_PER_SLOT": "12", "SLOTS_PER_EPOCH": "32"}),
+            "spec" => json!({"CONFIG_NAME": "demo-1", "SECONDS_PER_SLOT": "12", "SLOTS_PER_EPOCH": "32"}),
+            "genesis" => json!({"genesis_time": "1700000000", "genesis_validators_root": "0x01"}),
             "validators" => uri.query().unwrap().split('&').map(validator).collect(),
             epoch => {
                 json!([{"index": "7", "is_live": epoch.parse().is_ok_and(|epoch: u64| epoch <= last_vote / 32)}])
