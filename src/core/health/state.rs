@@ -103,6 +103,10 @@ impl TargetHealth {
 
     /// Whether the target must be kept as it is, because a restart does not repair it.
     pub fn quarantined(&self) -> bool {
-        self.firing().any(|finding| finding.severity == Severity::Quarantine)
+        // A validator that is close to jail pages, and needs the repair of a present fault all the more.
+        let fails_now =
+            || self.firing().any(|finding| finding.severity == Severity::Critical && !finding.clearing);
+        let gives_way = |finding: &Finding| finding.rule == "preset/missing" && fails_now();
+        self.firing().any(|finding| finding.severity == Severity::Quarantine && !gives_way(finding))
     }
 }

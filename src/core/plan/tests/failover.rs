@@ -238,3 +238,22 @@ fn client_that_refuses_to_sign_is_neither_restarted_nor_failed_over() {
     let given = facts().failover().found(ready()).with(|given| given.target.refusal_to_sign.clone_from(&refusal));
     assert_eq!([Step::Restart, Step::Failover].map(|step| given.holding(step)), [[Guard::Cause]; 2]);
 }
+
+#[test]
+fn validator_that_is_close_to_jail_is_restarted_only_for_a_present_fault() {
+    let close_to_jail = |keeps_fault: bool| {
+        facts().with(|given| {
+            let findings = &mut given.target.health.findings;
+            let missing = crate::health::Finding {
+                rule: "preset/missing".into(),
+                signal: Some(crate::signal::Signal::MissedRatio),
+                severity: mainstay_resources::policy::Severity::Quarantine,
+                ..findings[0].clone()
+            };
+            findings.retain(|_| keeps_fault);
+            findings.push(missing);
+        })
+    };
+    assert_eq!(step_of(&close_to_jail(true)), Some(Step::Restart));
+    assert_ne!(step_of(&close_to_jail(false)), Some(Step::Restart));
+}
