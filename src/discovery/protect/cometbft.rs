@@ -4,6 +4,7 @@ use mainstay_core::client::{Setting, Settings, items, text};
 use serde_json::{Value, json};
 
 use super::{Choices, Conversion, Validator, append, command::CommandLine, retain};
+use crate::rest::USUAL_REST_PORT;
 
 pub(super) const KEY_FILE: &str = "priv_validator_key.json";
 pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
@@ -109,6 +110,10 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
             *mount = json!({"name": "mainstay-socket", "mountPath": mount["mountPath"], "subPath": "unused-key"});
         }
     }
+    let mut source = json!({"name": "rpc", "cometbft": {"port": port}});
+    if crate::container::list_ports(node).any(|(_, number)| number == USUAL_REST_PORT && number != port) {
+        source["cometbft"]["rest"] = json!(USUAL_REST_PORT);
+    }
     if crate::container::list_ports(node).all(|(_, number)| number != port) {
         append(&mut node["ports"], [json!({"name": "rpc", "containerPort": port})]);
     }
@@ -128,6 +133,6 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
             socket,
         ],
         claims: Vec::new(),
-        source: json!({"name": "rpc", "cometbft": {"port": port}}),
+        source,
     })
 }

@@ -256,6 +256,13 @@ async fn fork_that_the_signer_cannot_serve_is_refused_whatever_shows_it() {
 }
 
 #[tokio::test]
+async fn policy_reads_the_rest_api_that_the_node_declares() {
+    let objects = change_example(&[(NODE, "ports", json!([{"containerPort": 1317}]))]);
+    let policy = find(&protect(&objects, "").await, "NodeHealthPolicy");
+    assert_eq!(policy["spec"]["telemetry"][0]["cometbft"]["rest"], 1317);
+}
+
+#[tokio::test]
 async fn node_that_was_not_checked_needs_a_statement() {
     for (objects, reason) in [
         (run_program("mychaind --home /home/node start"), "the program mychaind"),
