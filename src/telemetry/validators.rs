@@ -24,7 +24,8 @@ pub(super) struct Validators {
 
 #[derive(Clone, Copy, Debug)]
 struct Status {
-    all_active: bool,
+    /// The others may have exited, or wait for their activation: neither is a fault of the node.
+    any_active: bool,
     any_slashed: bool,
 }
 
@@ -93,7 +94,7 @@ impl Validators {
             return;
         }
         let status = self.status(session, report.clock.mono()).await;
-        report.report(Signal::Signing, status.clone(), |status| flag(status.all_active));
+        report.report(Signal::Signing, status.clone(), |status| flag(status.any_active));
         report.report(Signal::Tombstoned, status, |status| flag(status.any_slashed));
     }
 
@@ -103,7 +104,7 @@ impl Validators {
         }
         let list = List::read(session, &self.ids).await?;
         let status = Status {
-            all_active: self.ids.iter().all(|id| list.find_active(id).is_some()),
+            any_active: self.ids.iter().any(|id| list.find_active(id).is_some()),
             any_slashed: self.ids.iter().filter_map(|id| list.find(id)).any(|of| of.validator.slashed),
         };
         self.last = Some((status, now));

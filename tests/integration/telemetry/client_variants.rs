@@ -147,6 +147,33 @@ async fn slashing_is_seen_at_a_beacon_node_that_takes_twenty_ids() {
 }
 
 #[tokio::test]
+async fn beacon_node_signs_while_one_of_its_keys_is_active_and_a_slashed_one_shows() {
+    for (statuses, signing, tombstoned) in [
+        (["exited_unslashed", "active_ongoing"], 1, 0),
+        (["withdrawal_done", "active_exiting"], 1, 0),
+        (["exited_slashed", "active_ongoing"], 1, 1),
+        (["exited_unslashed", "pending_queued"], 0, 0),
+    ] {
+        let recording = recorded_answers::recording(BEACON);
+        let server = Server::start(move |path| {
+            if !path.starts_with("/eth/v1/beacon/states/head/validators?") {
+                return recording.reaction(path);
+            }
+            let entry = |(index, status): (usize, &str)| {
+                let validator = json!({"pubkey": "", "slashed": status == "exited_slashed"});
+                json!({"index": index.to_string(), "status": status, "validator": validator})
+            };
+            let entries: Vec<_> = statuses.into_iter().enumerate().map(entry).collect();
+            Reaction::Send(ok(json!({"data": entries}).to_string()))
+        })
+        .await;
+        let poll = polled("consensus: {port: 1}, validators: ['0', '1']", &server, "mainnet").await;
+        let read = (poll.whole(Signal::Signing), poll.whole(Signal::Tombstoned));
+        assert_eq!(read, (Some(signing), Some(tombstoned)), "{statuses:?}");
+    }
+}
+
+#[tokio::test]
 async fn briefly_blocked_consensus_is_no_silent_signer() {
     crate::telemetry::with_growing_timeout(async |timeout| {
         let (recording, asked) = (recorded_answers::recording(COSMOS), AtomicUsize::new(0));
