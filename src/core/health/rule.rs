@@ -193,11 +193,11 @@ impl RuleState {
     /// Advances to an instant, possibly with new input.
     pub fn advance(&mut self, arrival: Option<AgingSample>, now: Mono) {
         // A breach shown by a sample began with its request; one caused by the passing of time begins now.
-        let began = arrival.as_ref().map_or(now, |course| course.asked_at);
+        let mut began = arrival.as_ref().map_or(now, |course| course.asked_at);
         let is_new = arrival.is_some();
         if let Some(course) = arrival {
             self.course = course;
-            self.follow_heads();
+            began = self.follow_heads(now).unwrap_or(began);
         }
         let reading = self.rule_match(now);
         if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
@@ -251,15 +251,15 @@ impl RuleState {
         since.is_some_and(|since| lasted(since) >= after)
     }
 
-    fn follow_heads(&mut self) {
+    /// Returns when a stall that begins now has begun.
+    fn follow_heads(&mut self, now: Mono) -> Option<Mono> {
         let Ok(AgingValue::Heads { own, network }) = self.course.shows else {
-            return;
+            return None;
         };
-        let observed_at = self.course.observed_at;
-        match &mut self.mark {
-            Some(mark) => mark.follow(own, network, observed_at),
-            mark => *mark = Some(Box::new(Mark::new(own, network, observed_at))),
-        }
+        // A rule that waits for less than a few polls would fire later.
+        let confirms = matches!(self.rule.trigger, Trigger::For(hold) if hold >= self.course.stale_after);
+        let mark = self.mark.get_or_insert_with(|| Box::new(Mark::new(own, network, self.course.observed_at)));
+        Some(mark.follow(own, network, &self.course, confirms, now))
     }
 
     fn rule_match(&self, now: Mono) -> RuleMatch {

@@ -45,6 +45,7 @@ fn stalled_head_fires_while_the_network_rises() {
     let mut scene = Scene::new(vec![stalled()]);
     scene.network(81_204);
     assert_eq!(scene.head(0, 81_204), Healthy);
+    scene.network(81_205);
     assert_eq!(scene.head(4, 81_204), Healthy);
     scene.network(81_206);
     assert_eq!(scene.head(9, 81_204), Suspect);
@@ -77,7 +78,9 @@ fn stall_after_a_halt_counts_from_when_the_network_resumes() {
         scene.head(at, 100);
     }
     scene.network(102);
-    assert_eq!(scene.at(597), Suspect);
+    assert_eq!(scene.at(597), Healthy, "its sample is older than these blocks");
+    assert_eq!(scene.head(600, 100), Healthy, "they may be on their way");
+    assert_eq!(scene.head(605, 100), Suspect);
     assert_eq!(scene.health().findings[0].breach_since, Mono(595_000));
 }
 
