@@ -76,6 +76,8 @@ mod sequencers;
 mod signatures;
 mod signers;
 mod sizes;
+#[cfg(test)]
+mod skipped_slot_tests;
 mod skipped_upgrades;
 mod snapshot;
 mod standby;
@@ -88,6 +90,7 @@ mod upgrade_stops;
 #[cfg(test)]
 mod upgrade_tests;
 mod upgrades;
+mod upstreams;
 mod validators;
 mod verification;
 mod votes;
@@ -300,7 +303,13 @@ impl Fleet {
         let Some(entry) = self.policies.get_mut(&key.policy) else { return };
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
+        let could_serve = upstreams::may_serve(&entry.policy, target);
         target.state.file(poll, rank, asked.stale_after());
+        if upstreams::may_serve(&entry.policy, target) != could_serve
+            || upstreams::has_wait_just_ended(&entry.policy, target, &entry.history, asked.stale_after(), now)
+        {
+            touched.policies.insert(key.policy.clone());
+        }
         entry.polled_sources.note(rank, poll);
         target.state.work.sequencing.note(poll);
         target.run.note(poll, target.state.health().kind);

@@ -31,8 +31,34 @@ async fn preferred_pod_that_misses_a_poll_of_a_new_policy_becomes_the_upstream()
         sleep(Duration::from_secs(5)).await;
         scenario.recover("full-nodes-0");
         sleep(Duration::from_secs(90)).await;
-        assert_eq!(scenario.steps("full-nodes-1"), Vec::<String>::new(), "after {after_health} s");
+        assert_eq!(
+            scenario.steps("full-nodes-1"),
+            Vec::<String>::new(),
+            "after {after_health} s: {}",
+            scenario.describe()
+        );
         assert_eq!(scenario.pod("full-nodes-0")["metadata"]["labels"][SERVING], "true");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn new_policy_chooses_its_upstream_at_the_first_block_or_after_the_wait_for_the_preferred_pod() {
+    // New pods sync for some seconds.
+    for (pod_age, hangs, upstream, seconds) in [
+        (60, false, "full-nodes-0", 0..=13),
+        (0, false, "full-nodes-0", 0..=18),
+        (60, true, "full-nodes-1", 30..=38),
+    ] {
+        let mut scenario = create_two_nodes_and_prefer_the_first();
+        sleep(Duration::from_secs(pod_age)).await;
+        if hangs {
+            scenario.hang("full-nodes-0");
+        }
+        scenario.start_operator();
+        let began = scenario.elapsed();
+        scenario.wait_until("a choice", || scenario.steps(upstream) == ["switchUpstream"]).await;
+        let waited = scenario.elapsed().saturating_sub(began).as_secs();
+        assert!(seconds.contains(&waited), "{upstream} after {waited} s");
     }
 }
 

@@ -17,6 +17,8 @@ use crate::{
 
 /// The presets' interval between two polls (milliseconds).
 const POLL: u64 = 5_000;
+/// For how long (milliseconds) the first choice waits for a more wanted pod that is new, or has just become healthy.
+pub const WAITS_FOR_PREFERRED: u64 = 3 * FAILED_FOR;
 
 pub(super) const SPEC: StepSpec = StepSpec {
     name: "switchUpstream",
@@ -100,10 +102,12 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     let chosen = all().filter(|(_, target)| target.pod.is_serving() && target.pod.serving_since.is_some());
     let Some((index, upstream)) = chosen.max_by_key(|(_, target)| target.pod.serving_since) else {
         // The choice lasts for `stay`, so a new policy waits for a more wanted pod: it may be seen a poll after the others, or
-        // look stalled for one poll, as after a skipped slot.
-        let is_new = |of: &TargetSnapshot| now.mono.since(of.facts.first_seen) < 3 * FAILED_FOR;
+        // miss one.
+        let is_new = |of: &TargetSnapshot| {
+            now.mono.since(of.facts.first_seen.max(of.facts.healthy_since)) < WAITS_FOR_PREFERRED
+        };
         let first = best(&|_| true).filter(|(_, first)| {
-            first.facts.health_before >= 3 * FAILED_FOR
+            first.facts.health_before >= WAITS_FOR_PREFERRED
                 || !targets.iter().any(|of| is_new(of) && rank(of) < rank(first))
         })?;
         return Some(due(first, "no pod is the upstream".into()));
