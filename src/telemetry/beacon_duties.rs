@@ -61,14 +61,14 @@ impl BeaconReader {
         let session = node.session().ok()?;
         let head = self.read_head(&session, keys).await.filter(|_| !self.active.is_empty())?;
         let (_, slots) = self.lengths?;
-        let epoch = head / slots;
+        let (epoch, is_settled) = (head / slots, head % slots >= SETTLED_AFTER);
         for asked in [epoch, epoch.checked_sub(1)?] {
             let live = self.count_live(&session, asked).await?;
             if live > 0 {
-                return Some(LiveKeys { epoch, newest: Some((asked, live)) });
+                return Some(LiveKeys { epoch, newest: Some((asked, live)), is_settled });
             }
         }
-        (head % slots >= SETTLED_AFTER).then_some(LiveKeys { epoch, newest: None })
+        Some(LiveKeys { epoch, newest: None, is_settled })
     }
 
     async fn count_live(&self, session: &Session<'_>, epoch: u64) -> Option<usize> {

@@ -22,6 +22,10 @@ const LIST_EVERY: u64 = 600_000;
 const LIST_IN_DOUBT_EVERY: u64 = 30_000;
 /// A validator that stopped this many slots (5 minutes) before another did so for another reason.
 const SAME_INCIDENT: u64 = 750;
+/// Tower BFT gives at most 16 credits for each slot of an epoch.
+const MOST_TOWER_CREDITS: u64 = 16 * 432_000;
+/// Under Alpenglow, a vote may reach its account only with the reward, this many slots later (`NUM_SLOTS_FOR_REWARD`).
+const REWARDED_AFTER: u64 = 8;
 
 #[derive(Deserialize)]
 pub(crate) struct VoteAccounts {
@@ -47,6 +51,15 @@ pub(crate) struct VoteAccount {
 impl VoteAccount {
     fn count_credits(&self) -> u64 {
         self.credits.last().map_or(0, |[_, total, _]| *total)
+    }
+
+    /// Under Alpenglow, credits are lamports in proportion to stake, plus the leader's rewards. The epoch of the migration has
+    /// a marker of three times `u64::MAX` (Agave 4.2.1, `vote_reward.rs`). Unlike `getAgGenesisCert`, this needs no further
+    /// method of a provider.
+    fn shows_alpenglow(&self) -> bool {
+        let is_of_alpenglow =
+            |[epoch, end, start]: &[u64; 3]| *epoch == u64::MAX || end.saturating_sub(*start) > MOST_TOWER_CREDITS;
+        self.credits.iter().any(is_of_alpenglow)
     }
 }
 
@@ -96,6 +109,7 @@ pub struct VoteReader {
     /// The address of the account that credits are compared with, and their history by identity.
     typical: Option<String>,
     credits: BTreeMap<String, CreditHistory>,
+    is_alpenglow: bool,
 }
 
 impl VoteReader {
@@ -106,17 +120,19 @@ impl VoteReader {
         let slot: u64 = session.call("getSlot", json!([{"commitment": "confirmed"}])).await.ok()?;
         let age = now.since(self.listed_at);
         if age < LIST_EVERY && identities.iter().all(|identity| self.accounts.contains_key(identity)) {
-            let votes = self.read_known(&session, identities, slot).await?;
+            let read = self.read_known(&session, identities, slot).await?;
             if age < LIST_IN_DOUBT_EVERY
-                || votes.values().all(|of| slot.saturating_sub(of.slot) <= VOTE_LANDS_WITHIN)
+                || read.votes.values().all(|of| slot.saturating_sub(of.slot) <= VOTE_LANDS_WITHIN)
             {
-                return Some(LastVotes { slot, votes });
+                return Some(read);
             }
         }
         let list: VoteAccounts =
             session.call_for_list("getVoteAccounts", json!([{"commitment": "confirmed"}])).await.ok()?;
-        // Some account has voted for a confirmed slot. An empty list must not turn validators into standbys.
-        list.current.first()?;
+        // Some account has voted for a confirmed slot. An empty list must not turn validators into standbys, nor that of a
+        // node that lags behind the same address into failures.
+        list.current.iter().find(|account| slot.saturating_sub(account.last_vote) <= VOTE_LANDS_WITHIN)?;
+        self.is_alpenglow = list.all().any(VoteAccount::shows_alpenglow);
         // Another account would end the comparison, so the former stays while it votes.
         if list.current.iter().all(|account| Some(&account.address) != self.typical.as_ref()) {
             (self.typical, self.credits) =
@@ -124,62 +140,57 @@ impl VoteReader {
         }
         let typical = list.all().find(|account| Some(&account.address) == self.typical.as_ref());
         let mut describe = |account: &VoteAccount| {
-            let (slot_of_vote, earned) =
-                (account.last_vote, compare_credits(&mut self.credits, account, typical, slot));
-            (
-                account.address.clone(),
-                LastVote {
-                    slot: slot_of_vote,
-                    earned,
-                    stopped_stake: list.stopped_stake(slot_of_vote, slot, identities),
-                },
-            )
+            let stopped_stake = list.stopped_stake(account.last_vote, slot, identities);
+            (account.address.clone(), LastVote { stopped_stake, ..self.read_vote(account, typical, slot) })
         };
-        self.accounts = identities.iter().map(|of| (of.clone(), list.find(of).map(&mut describe))).collect();
-        self.listed_at = now;
+        let accounts = identities.iter().map(|of| (of.clone(), list.find(of).map(&mut describe))).collect();
+        (self.accounts, self.listed_at) = (accounts, now);
         let votes = self.accounts.iter().filter_map(|(identity, of)| Some((identity.clone(), of.as_ref()?.1)));
-        Some(LastVotes { slot, votes: votes.collect() })
+        Some(LastVotes { slot, usual_delay: self.find_usual_delay(typical, slot), votes: votes.collect() })
     }
 
-    async fn read_known(
-        &mut self,
-        session: &Session<'_>,
-        identities: &[String],
-        slot: u64,
-    ) -> Option<BTreeMap<String, LastVote>> {
+    async fn read_known(&mut self, session: &Session<'_>, identities: &[String], slot: u64) -> Option<LastVotes> {
         let mut votes = BTreeMap::new();
         let typical = match &self.typical {
             Some(address) => read_account(session, address).await,
             None => None,
         };
+        let typical = typical.as_ref().and_then(|list| list.current.first());
         for identity in identities {
-            let Some((address, listed)) = self.accounts.get(identity)? else { continue };
-            if let Some(account) = read_account(session, address).await?.find(identity) {
-                let earned = compare_credits(
-                    &mut self.credits,
-                    account,
-                    typical.as_ref().and_then(|list| list.current.first()),
-                    slot,
-                );
-                votes.insert(identity.clone(), LastVote { slot: account.last_vote, earned, ..*listed });
+            let Some((address, listed)) = self.accounts.get(identity)?.clone() else { continue };
+            if let Some(account) = read_account(session, &address).await?.find(identity) {
+                let vote =
+                    LastVote { stopped_stake: listed.stopped_stake, ..self.read_vote(account, typical, slot) };
+                self.accounts.insert(identity.clone(), Some((address, vote)));
+                votes.insert(identity.clone(), vote);
             }
         }
-        Some(votes)
+        Some(LastVotes { slot, usual_delay: self.find_usual_delay(typical, slot), votes })
+    }
+
+    /// Without the stake that has stopped.
+    fn read_vote(&mut self, own: &VoteAccount, typical: Option<&VoteAccount>, slot: u64) -> LastVote {
+        self.is_alpenglow |= typical.into_iter().chain([own]).any(VoteAccount::shows_alpenglow);
+        let earned = typical.filter(|_| !self.is_alpenglow).and_then(|typical| {
+            let credits = Credits { slot, own: own.count_credits(), typical: typical.count_credits() };
+            self.credits.entry(own.identity.clone()).or_default().note(credits, own.last_vote)
+        });
+        // A vote that any node has shown stays known, unless the cluster has started again below it.
+        let known = self.accounts.get(&own.identity).and_then(Option::as_ref).map(|(_, vote)| vote.slot);
+        let known = known.filter(|known| *known <= slot.saturating_add(VOTE_LANDS_WITHIN));
+        LastVote { slot: own.last_vote.max(known.unwrap_or(0)), earned, stopped_stake: 0 }
+    }
+
+    /// A typical validator that has stopped shows nothing.
+    fn find_usual_delay(&self, typical: Option<&VoteAccount>, slot: u64) -> u64 {
+        let delay =
+            typical.map(|of| slot.saturating_sub(of.last_vote)).filter(|delay| *delay <= VOTE_LANDS_WITHIN);
+        delay.unwrap_or(0).max(if self.is_alpenglow { REWARDED_AFTER } else { 0 })
     }
 }
 
 async fn read_account(session: &Session<'_>, address: &str) -> Option<VoteAccounts> {
     session.call("getVoteAccounts", json!([{"commitment": "confirmed", "votePubkey": address}])).await.ok()
-}
-
-fn compare_credits(
-    histories: &mut BTreeMap<String, CreditHistory>,
-    own: &VoteAccount,
-    typical: Option<&VoteAccount>,
-    slot: u64,
-) -> Option<u64> {
-    let credits = Credits { slot, own: own.count_credits(), typical: typical?.count_credits() };
-    histories.entry(own.identity.clone()).or_default().note(credits, own.last_vote)
 }
 
 /// The leader slots of these identities within `horizon`. Times are milliseconds.

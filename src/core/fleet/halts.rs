@@ -10,7 +10,7 @@ use crate::{
     policy::Key,
     signal::{Mono, Signal, slow_block},
     snapshot::OwnHalt,
-    work::RECOVERY,
+    work::{PAUSE, RECOVERY},
 };
 
 /// By the address of each validator of a `CometBFT` chain.
@@ -31,7 +31,7 @@ impl Fleet {
             let before = network.own_halt.take();
             touched.networks.extend((before.is_some() != found.is_some()).then(|| name.clone()));
             let lasts = |known: &KnownHalt| {
-                now.since(known.confirmed_at) < crate::work::PAUSE
+                now.since(known.confirmed_at) < PAUSE
                     && (network.chain.motion(now.since(known.since), now) != Motion::Moves
                         || network.chain.stalled_since(now).is_some())
             };
@@ -67,11 +67,11 @@ impl Fleet {
         if target.is_sequencer() {
             return self.leads_the_rollup(entry, target);
         }
-        if entry.voting_powers.is_empty() || !is_absent(target, now) {
+        if entry.voting_powers.is_empty() || !entry.is_absent(target, now) {
             return false;
         }
         let absent = self.neighbours(entry).flat_map(|(_, other)| {
-            let absent = other.targets.values().filter(move |validator| is_absent(validator, now));
+            let absent = other.targets.values().filter(move |validator| other.is_absent(validator, now));
             absent.filter_map(|validator| other.find_key(validator))
         });
         let power: u128 =
@@ -122,11 +122,17 @@ impl PolicyEntry {
             .map(String::as_str)
             .or_else(|| self.expected_duties.key_of(&slot_of(&validator.pod)))
     }
-}
 
-/// Whether a validator does not answer, lacks its key, or has only just started again.
-fn is_absent(validator: &TargetEntry, now: Mono) -> bool {
-    let mut findings = validator.state.health().critical();
-    validator.answers.first.is_none_or(|first| now.since(first) < crate::work::PAUSE)
-        || findings.any(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::DutiesLost)))
+    /// Whether a validator does not answer, lacks its key, or has only just started again. A silence in which it has gone on
+    /// signing up to the last block has not stopped the chain.
+    fn is_absent(&self, validator: &TargetEntry, now: Mono) -> bool {
+        let (signed_at, answers) = (self.signatures.signed_to_the_last(validator), &validator.answers);
+        // After a time of rare answers it may have hung for good.
+        let has_stopped = signed_at <= answers.last && answers.last.is_some_and(|at| now.since(at) >= PAUSE);
+        answers.first.is_none_or(|first| now.since(first) < PAUSE)
+            || validator.state.health().critical().any(|finding| match finding.signal {
+                Some(Signal::Reachable) => has_stopped || signed_at <= Some(finding.breach_since),
+                signal => signal == Some(Signal::DutiesLost),
+            })
+    }
 }

@@ -1,11 +1,15 @@
-//! Whether the keys that a policy declares attest, as beacon nodes see them. That outranks the counters of the client.
+//! Whether the keys that a policy declares attest, as beacon nodes see them.
 //!
 //! One missed epoch is ordinary for a single key, and a beacon node may overlook one. So until the second, the counters decide.
+//! Any proof of an attestation outranks a node that has seen none: nodes keep liveness in memory, and lose it with a restart.
+
+use std::collections::BTreeMap;
 
 use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, Touched, attesting::may_get_duties};
 use crate::{
     policy::{Key, Policy, two_epochs},
-    signal::{Mono, Signal},
+    signal::{Mono, Signal, metrics::ATTESTATIONS},
+    work::MissingWork,
 };
 
 /// Milliseconds between two questions.
@@ -13,6 +17,11 @@ pub const LIVENESS_EVERY: u64 = 30_000;
 const FRESH_FOR: u64 = 4 * LIVENESS_EVERY;
 /// A beacon node may learn of an attestation only from a block, two slots later (milliseconds).
 const SEEN_WITHIN: u64 = 24_000;
+const NOT_SEEN: MissingWork = MissingWork::new(
+    crate::cause::Cause::Upstream,
+    "it counts attestations, and no beacon node has seen one of its named keys for two epochs: check the peers of its beacon \
+     node, and that it has these keys",
+);
 
 /// What a beacon node has seen of the active keys.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,11 +29,15 @@ pub struct LiveKeys {
     pub epoch: u64,
     /// The later of this epoch and the one before in which any key was live, and how many were.
     pub newest: Option<(u64, usize)>,
+    /// In the first slots of an epoch, the last attestations of the one before may be in no block yet.
+    pub is_settled: bool,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Liveness {
     last: Option<(LiveKeys, Mono)>,
+    /// By address: the epoch since which a node has answered every question, and has forgotten nothing.
+    watching_since: BTreeMap<String, u64>,
     /// The highest `newest` so far: nodes differ in what they have seen.
     highest: Option<(u64, usize)>,
     /// A key has attested after this time.
@@ -53,6 +66,12 @@ fn reports_none(target: &TargetEntry, signal: Signal) -> bool {
     target.state.latest_values.last_known(signal).any(|last| last.micros == 0)
 }
 
+/// The time (milliseconds) since the client's own count of attestations rose.
+fn counted_age(target: &TargetEntry, now: Mono) -> Option<u64> {
+    let count = target.state.latest_values.last_known(ATTESTATIONS).next()?;
+    (count.micros > 0).then(|| now.since(count.since))
+}
+
 impl Liveness {
     fn fresh(&self, now: Mono) -> Option<(LiveKeys, Mono)> {
         self.last.filter(|(_, at)| now.since(*at) <= FRESH_FOR)
@@ -62,8 +81,49 @@ impl Liveness {
         self.fresh(now).filter(|_| self.holder.as_ref() == Some(&target.pod.uid)).map(|(read, _)| read)
     }
 
+    /// What the answers of several nodes prove together.
+    fn weigh(&mut self, answers: &[(String, LiveKeys)], now: Mono) -> Option<LiveKeys> {
+        let known = self.fresh(now).and(self.highest);
+        let seen_before = |read: &LiveKeys| known.filter(|(epoch, _)| epoch.abs_diff(read.epoch) <= 1);
+        let before = std::mem::take(&mut self.watching_since);
+        let proofs = answers.iter().filter_map(|(node, read)| {
+            let has_forgotten = read.newest.is_none() && seen_before(read).is_some();
+            let since =
+                before.get(node).filter(|_| !has_forgotten).map_or(read.epoch, |since| read.epoch.min(*since));
+            self.watching_since.insert(node.clone(), since);
+            let newest = read.newest.or_else(|| seen_before(read));
+            // It is asked about the epoch before too, and has to have watched all of that.
+            (newest.is_some() || (read.is_settled && read.epoch - since >= 2))
+                .then_some(LiveKeys { newest, ..*read })
+        });
+        proofs.max_by_key(|read| (read.newest, read.epoch))
+    }
+
+    fn note(&mut self, read: LiveKeys, now: Mono) {
+        let before = self.fresh(now);
+        if let Some((_, at)) = before.filter(|_| read.newest > self.highest) {
+            self.signed_at = Mono(at.0.saturating_sub(SEEN_WITHIN));
+        }
+        self.highest = before.and(self.highest).max(read.newest);
+        self.missing_since =
+            read.newest.is_none().then(|| before.and(self.missing_since).unwrap_or((read.epoch, now)));
+        self.last = Some((read, now));
+    }
+
     /// Its `last_signed_age` (milliseconds); `None` where the client's counters decide.
     pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+        let unseen_for = self.unseen_for(target, block_time, now)?;
+        Some(counted_age(target, now).map_or(unseen_for, |counted| counted.min(unseen_for)))
+    }
+
+    /// A client that signs gains nothing by a restart, and yet a person has to know if its attestations are lost.
+    pub fn find_doubt(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<MissingWork> {
+        let longest = two_epochs(block_time);
+        (self.unseen_for(target, block_time, now)? > longest && counted_age(target, now)? <= longest)
+            .then_some(NOT_SEEN)
+    }
+
+    fn unseen_for(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
         let read = self.of(target, now)?;
         let Some((epoch, at)) = self.missing_since else { return Some(0) };
         let able_for = now.since(self.excused_at.max(target.answers.first?));
@@ -90,19 +150,15 @@ impl Fleet {
         self.key_request(entry, entry.policy.declared_keys().cloned().collect(), now)
     }
 
-    /// Stores an answer, and evaluates the health of the policy's validator clients.
-    pub fn file_liveness(&mut self, key: &Key, read: LiveKeys, now: Mono) -> Touched {
+    /// Stores the answers to one question, each with the address of its node, and evaluates the health of the policy's
+    /// validator clients. Call it without answers too: a node that gives none may be restarting.
+    pub fn file_liveness(&mut self, key: &Key, answers: &[(String, LiveKeys)], now: Mono) -> Touched {
         let Some(PolicyEntry { liveness, targets, .. }) = self.policies.get_mut(key) else {
             return Touched::default();
         };
-        let before = liveness.fresh(now);
-        if let Some((_, at)) = before.filter(|_| read.newest > liveness.highest) {
-            liveness.signed_at = Mono(at.0.saturating_sub(SEEN_WITHIN));
+        if let Some(read) = liveness.weigh(answers, now) {
+            liveness.note(read, now);
         }
-        liveness.highest = before.and(liveness.highest).max(read.newest);
-        liveness.missing_since =
-            read.newest.is_none().then(|| before.and(liveness.missing_since).unwrap_or((read.epoch, now)));
-        liveness.last = Some((read, now));
         let mut holders = targets.values().filter(|of| targets.len() == 1 || !reports_none(of, Signal::Signing));
         let holder = holders.next().filter(|_| holders.next().is_none());
         let is_excused = holder.is_none_or(|holder| {

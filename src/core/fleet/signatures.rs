@@ -5,16 +5,18 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::{PortName, Role};
 
+use self::usual_absence::{Odds, UsualAbsence};
 use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
     governance::is_shared_miss,
     policy::{Key, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
     snapshot::{GroupView, Pace},
-    work::{Downtime, Loss, ValidatorWork},
+    work::{Downtime, Loss, PAUSE, ValidatorWork},
 };
 
 pub(super) mod counted;
+mod usual_absence;
 pub(super) mod vote_accounts;
 
 /// Shortest time between two commits while all keys sign (milliseconds).
@@ -25,6 +27,10 @@ const LONGEST_BLOCK: u64 = 20_000;
 const OWN_FAULT_FROM: (u64, u64) = (3, 15_000);
 /// For how long the key of a replica without a pod is remembered.
 const KEPT: u64 = 600_000;
+/// For how long a signature shows that a key works while no node says more: as long as the presets allow silence.
+const SIGNATURE_COUNTS_FOR: u64 = 180_000;
+/// The last commit before a halt or an outage of the nodes may have been read this much later than it was made.
+const READ_LATE_BY: u64 = 60_000;
 /// After a change of the signer, the next commits may still have signatures of the former one.
 const HANDOVER_BLOCKS: u64 = 3;
 /// A new signer waits for its first height. Its misses count once it has signed, or after this many blocks.
@@ -56,6 +62,7 @@ pub(super) struct Signatures {
     /// By slot, for those with voting power: a new pod has the misses of its predecessor until it signs.
     keys: BTreeMap<String, KeyRecord>,
     newest: Option<NewestCommit>,
+    usual_absence: UsualAbsence,
     /// Of its members, only the active signer has duties.
     pub group: Option<GroupView>,
     /// Set while the active signer has not signed yet: the height of the newest commit when its term began.
@@ -76,6 +83,9 @@ struct KeyRecord {
     unsigned_for: u64,
     /// The number of these blocks.
     missed_blocks: u64,
+    odds: Odds,
+    /// When chance last ceased to explain a run of its misses.
+    blamed_at: Option<Mono>,
     /// What the newest commit or vote shows it to have missed alone.
     miss: Option<Downtime>,
     /// A time after which it has signed, however long ago.
@@ -125,8 +135,9 @@ impl Policy {
 }
 
 impl KeyRecord {
-    /// `since`: the blocks and the milliseconds since the commit that was read before.
-    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), now: Mono) {
+    /// `since`: the blocks and the milliseconds since the commit that was read before. `usual`: see
+    /// [`UsualAbsence::note`].
+    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, now: Mono) {
         self.miss = None;
         let (blocks, millis) = since;
         let elapsed = millis.clamp(1, LONGEST_BLOCK);
@@ -134,14 +145,24 @@ impl KeyRecord {
         let has_own_fault = self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1;
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
+            self.odds.note_signature();
         } else if has_own_fault || !is_shared_miss(newly_absent, votes.voted.len() + votes.absent) {
             // It may have signed all blocks before the first that it is known to have missed.
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
             self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
             self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
-            // One commit stands for all since the one that was read before.
-            self.miss = Some(missed_for(elapsed, now));
+            // One commit stands for all since the one that was read before. The record takes withheld misses as one failure,
+            // so it gets little more than this run.
+            let was_chance = self.odds.may_be_chance;
+            let withheld = self.odds.note_miss(usual, elapsed);
+            self.blamed_at = (was_chance && withheld.is_some()).then_some(now);
+            self.miss = withheld.map(|earlier| missed_for(elapsed + earlier.min(self.unsigned_for + PAUSE), now));
         }
+    }
+
+    /// The blocks and the milliseconds since its last signature, unless the others miss as many.
+    const fn count_own_misses(&self) -> (u64, u64) {
+        if self.odds.may_be_chance { (0, 0) } else { (self.missed_blocks, self.unsigned_for) }
     }
 }
 
@@ -159,7 +180,7 @@ impl Signatures {
     }
 
     pub fn missed_blocks(&self, target: &TargetEntry, block_time: u64, now: Mono) -> u64 {
-        self.fresh(block_time, now).and_then(|_| self.duty_of(target)).map_or(0, |key| key.missed_blocks)
+        self.fresh(block_time, now).and_then(|_| self.duty_of(target)).map_or(0, |key| key.count_own_misses().0)
     }
 
     /// Whether this commit says nothing about the active signer, which is new.
@@ -223,7 +244,12 @@ impl Signatures {
 
     /// Its `last_signed_age` (milliseconds).
     pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
-        self.fresh(block_time, now).and(self.duty_of(target)).map(|key| key.unsigned_for)
+        self.fresh(block_time, now).and(self.duty_of(target)).map(|key| key.count_own_misses().1)
+    }
+
+    /// If its misses were taken for chance until this instant: for how long (milliseconds) it has not signed.
+    pub fn find_belated_age(&self, target: &TargetEntry, now: Mono) -> Option<u64> {
+        self.duty_of(target).filter(|key| key.blamed_at == Some(now)).map(|key| key.unsigned_for)
     }
 
     /// While it signs: a time after which it has.
@@ -231,9 +257,19 @@ impl Signatures {
         self.fresh(block_time, now).and(self.duty_of(target))?.signed_at
     }
 
-    /// Whether the chain shows its signatures now, and has shown one after this time.
+    /// Whether the chain has shown a signature after this time, and either shows its signatures now or did until just now.
     pub fn has_signed_since(&self, target: &TargetEntry, since: Mono, block_time: u64, now: Mono) -> bool {
-        self.fresh(block_time, now).and(self.duty_of(target)).is_some_and(|key| key.last_signed_at > since)
+        let Some(&KeyRecord { last_signed_at, .. }) = self.duty_of(target) else { return false };
+        if self.fresh(block_time, now).is_some() {
+            return last_signed_at > since;
+        }
+        last_signed_at > since.plus(READ_LATE_BY) && now.since(last_signed_at) < SIGNATURE_COUNTS_FOR
+    }
+
+    /// If it signed for as long as commits were read: a time after which it has.
+    pub fn signed_to_the_last(&self, target: &TargetEntry) -> Option<Mono> {
+        let key = self.duty_of(target).filter(|key| key.count_own_misses().0 <= 1)?;
+        Some(Mono(key.last_signed_at.0.saturating_sub(READ_LATE_BY)))
     }
 
     pub fn find_work(&self, target: &TargetEntry, block_time: u64, now: Mono) -> ValidatorWork {
@@ -278,7 +314,7 @@ impl Fleet {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
             signatures.keys.values_mut().for_each(|key| {
                 (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
-                key.miss = None;
+                (key.miss, key.odds) = (None, Odds::default());
             });
         }
         signatures.group = group;
@@ -332,20 +368,23 @@ impl Fleet {
         signatures.newest = Some(NewestCommit { height: votes.height, time: votes.time, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
         let counts = !signatures.awaits_first_signature(votes);
+        let is_foreign = |address: &&String| signatures.keys.values().all(|key| key.address != **address);
+        let usual = signatures.usual_absence.note(votes.voted.iter().filter(is_foreign).cloned().collect());
         for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
-            key.note_votes(votes, since, now);
+            key.note_votes(votes, since, usual, now);
             if votes.voted.contains(&key.address) {
                 key.last_signed_at = voted_after;
                 key.signed_at = Some(key.last_signed_at);
             } else {
                 // A single miss is ordinary.
-                key.signed_at.take_if(|at| key.missed_blocks > 1 || now.since(*at) > latency(block_time));
+                let (missed_blocks, _) = key.count_own_misses();
+                key.signed_at.take_if(|at| missed_blocks > 1 || now.since(*at) > latency(block_time));
             }
         }
         // A failover is due before the health of its target changes.
         let may_fail_over =
-            signatures.group.is_some() && signatures.keys.values().any(|key| key.missed_blocks > 0);
+            signatures.group.is_some() && signatures.keys.values().any(|key| key.count_own_misses().0 > 0);
         let mut touched = self.report_signatures(key, now);
         touched.policies.extend(may_fail_over.then(|| key.clone()));
         touched
@@ -469,7 +508,7 @@ mod tests {
             if *has_voted {
                 voted[0] = "A".into();
             }
-            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000), Mono(0));
+            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000), 0, Mono(0));
         }
         key.unsigned_for / 1000
     }

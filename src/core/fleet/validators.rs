@@ -3,11 +3,13 @@
 use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, Touched, slot_of};
 use crate::{
     health::Finding,
-    policy::{Key, Policy, Source, SourceKind, Trigger},
+    policy::{Condition, Key, Policy, Source, SourceKind, Trigger},
     signal::{Fault, Mono, Poll, Signal, Unknown, Value},
     work::{RoleWork, ValidatorWork},
 };
 
+#[cfg(test)]
+mod commit_tests;
 #[cfg(test)]
 mod tests;
 
@@ -26,13 +28,24 @@ pub(super) fn has_stopped_answering_and_signing(policy: &Policy, target: &Target
         && rules.any(|rule| matches!(rule.trigger, Trigger::For(hold) if now.since(answered_at) >= hold))
 }
 
+/// For how long (milliseconds) this `last_signed_age` has been above the limits of the policy's rules.
+fn time_in_breach(policy: &Policy, age: u64) -> u64 {
+    let limits = policy.rules.iter().filter_map(|rule| match (rule.signal, rule.condition) {
+        (Signal::LastSignedAge, Condition::Above(micros)) => Some(micros.unsigned_abs() / 1000),
+        _ => None,
+    });
+    age.saturating_sub(limits.max().unwrap_or(age))
+}
+
 impl PolicyEntry {
     /// Gives a target its `last_signed_age`. Without duties or answers it has none, and is judged by its own sources.
     fn report_age(&mut self, uid: &str, block_time: u64, now: Mono) {
         let owes_attestation = self.follow_idle_client(uid, now);
         let Self { policy, targets, signatures, liveness, .. } = self;
         let Some(target) = targets.get_mut(uid) else { return };
-        let work = ValidatorWork { owes_attestation, ..signatures.find_work(target, block_time, now) };
+        let work = signatures.find_work(target, block_time, now);
+        let doubt = work.doubt.or_else(|| liveness.find_doubt(target, block_time, now));
+        let work = ValidatorWork { doubt, owes_attestation, ..work };
         if let RoleWork::Validator(known) | RoleWork::Signer(known) = &mut target.state.work.role {
             *known = work;
         }
@@ -51,7 +64,10 @@ impl PolicyEntry {
         };
         let values = vec![(Signal::LastSignedAge, age.map(Value::of_millis).ok_or(Unknown::Unsupported))];
         let stale_after = policy.sources.iter().map(Source::stale_after).max().unwrap_or(0);
-        target.state.file(&Poll { asked_at: now, observed_at: now, values, ..Poll::default() }, rank, stale_after);
+        // A breach begins with its request. The time that it took to rule out chance must not delay the repair.
+        let late_by = signatures.find_belated_age(target, now).map_or(0, |age| time_in_breach(policy, age));
+        let asked_at = Mono(now.0.saturating_sub(late_by));
+        target.state.file(&Poll { asked_at, observed_at: now, values, ..Poll::default() }, rank, stale_after);
     }
 }
 

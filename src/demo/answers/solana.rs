@@ -18,6 +18,12 @@ fn identity(name: &str) -> String {
     bs58::encode(votes::key(name)).into_string()
 }
 
+/// The epoch of its last root, and all credits now and at the start of that.
+fn count_credits(last_vote: u64) -> [u64; 3] {
+    let root = last_vote.saturating_sub(UNFINALIZED);
+    [root / SLOTS_PER_EPOCH, 16 * root, 16 * (root - root % SLOTS_PER_EPOCH)]
+}
+
 /// All validators have the same stake. An address that none of them has is that of the node's own account.
 fn vote_accounts(node: &Node, address: Option<&str>) -> Value {
     let all = node
@@ -33,7 +39,7 @@ fn vote_accounts(node: &Node, address: Option<&str>) -> Value {
         let accounts =
             found.iter().filter(|(_, vote)| (node.head.saturating_sub(*vote) > TOLERATED) == is_delinquent);
         accounts
-            .map(|(of, vote)| json!({"votePubkey": address.unwrap_or(of), "nodePubkey": of, "lastVote": vote, "activatedStake": 42, "epochCredits": [[0, 16 * vote.saturating_sub(UNFINALIZED), 0]]}))
+            .map(|(of, vote)| json!({"votePubkey": address.unwrap_or(of), "nodePubkey": of, "lastVote": vote, "activatedStake": 42, "epochCredits": [count_credits(*vote)]}))
             .collect()
     };
     json!({"current": list(false), "delinquent": list(true)})

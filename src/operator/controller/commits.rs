@@ -133,16 +133,16 @@ async fn watch_liveness(ctx: &Context, policy: &Key) {
         tokio::time::sleep(Duration::from_millis(LIVENESS_EVERY)).await;
         let request = ctx.fleet().liveness_request(policy, ctx.clock.mono()).map(|of| resolve(ctx, of));
         let Some((keys, bases)) = request else { continue };
-        let mut answer = None;
+        let mut answers = Vec::new();
         // A node that has just started has seen no key, so the others are asked too.
         for base in bases {
-            answer = reader.liveness(&endpoint(ctx, base), &keys).await.or(answer);
-            if answer.is_some_and(|of| of.newest.is_some()) {
+            let Some(read) = reader.liveness(&endpoint(ctx, base.clone()), &keys).await else { continue };
+            answers.push((base, read));
+            if read.newest.is_some() {
                 break;
             }
         }
-        let Some(answer) = answer else { continue };
-        let touched = ctx.fleet().file_liveness(policy, answer, ctx.clock.mono());
+        let touched = ctx.fleet().file_liveness(policy, &answers, ctx.clock.mono());
         wake(ctx, touched);
     }
 }

@@ -6,7 +6,7 @@ use std::sync::{
 };
 
 use mainstay_core::{
-    fleet::{LastVote, LiveKeys, ScheduleRequest},
+    fleet::{LastVote, LastVotes, LiveKeys, ScheduleRequest},
     signal::Mono,
 };
 use mainstay_net::Client;
@@ -80,6 +80,56 @@ async fn empty_list_of_vote_accounts_is_no_answer() {
     assert_eq!(VoteReader::default().read(&solana(&[]).0, &["own".into()], Mono(0)).await, None);
 }
 
+/// Reads the vote of `own` every 25 slots, for two minutes. `account`: the last vote and the `epochCredits` of an identity at a slot.
+async fn follow_votes(account: fn(&str, u64) -> (u64, Value)) -> Option<LastVotes> {
+    let slot = Arc::new(AtomicU64::new(0));
+    let shown = Arc::clone(&slot);
+    let node = node("result", move |_, call| {
+        let (slot, wanted) = (shown.load(Ordering::Relaxed), &call["params"][0]["votePubkey"]);
+        if call["method"] == "getSlot" {
+            return json!(slot);
+        }
+        let all = ["own", "other"].into_iter().filter(|of| wanted.is_null() || wanted == of).map(|of| {
+            let (vote, credits) = account(of, slot);
+            json!({"votePubkey": of, "nodePubkey": of, "lastVote": vote, "activatedStake": 1, "epochCredits": credits})
+        });
+        json!({"current": all.collect::<Vec<_>>(), "delinquent": []})
+    });
+    let (mut reader, mut last) = (VoteReader::default(), None);
+    for at in (10_000..=10_300).step_by(25) {
+        slot.store(at, Ordering::Relaxed);
+        last = reader.read(&node, &["own".into()], Mono(400 * (at - 10_000))).await.or(last);
+    }
+    last
+}
+
+#[tokio::test]
+async fn credits_are_compared_under_tower_bft_and_not_under_alpenglow() {
+    fn earn(identity: &str, slot: u64, most: u64) -> Value {
+        json!([9, slot * if identity == "own" { most / 2 } else { most }, 0])
+    }
+    let judge = |read: Option<LastVotes>| read.map(|read| (read.votes["own"].earned, read.usual_delay));
+    assert_eq!(judge(follow_votes(|of, slot| (slot, json!([earn(of, slot, 16)]))).await), Some((Some(50), 0)));
+    assert_eq!(judge(follow_votes(|of, slot| (slot, json!([earn(of, slot, 90_000)]))).await), Some((None, 8)));
+    let migrates = |of: &str, slot| {
+        let marker = if slot > 10_200 { [u64::MAX; 3] } else { [8, 0, 0] };
+        (slot, json!([marker, earn(of, slot, 16)]))
+    };
+    assert_eq!(judge(follow_votes(migrates).await), Some((None, 8)));
+}
+
+#[tokio::test]
+async fn delay_of_the_typical_vote_is_usual() {
+    assert_eq!(follow_votes(|_, slot| (slot - 12, json!([]))).await.unwrap().usual_delay, 12);
+}
+
+#[tokio::test]
+async fn vote_accounts_of_a_node_that_has_started_from_a_snapshot_erase_no_vote() {
+    let read = follow_votes(|_, slot| (if slot < 10_300 { slot } else { 5_000 }, json!([]))).await;
+    assert_eq!(read.unwrap().votes["own"].slot, 10_275);
+    assert_eq!(follow_votes(|_, _| (5_000, json!([]))).await, None);
+}
+
 #[tokio::test]
 async fn leader_slots_continue_into_the_next_epoch() {
     let node = node("result", |_, call| match call["params"][0].as_u64() {
@@ -113,14 +163,15 @@ async fn liveness_is_that_of_the_active_keys_in_this_epoch_or_the_last() {
     let keys = ["0xab".to_owned(), "8".to_owned()];
     for (live_in, newest) in [(10, Some((10, 1))), (9, Some((9, 1))), (8, None)] {
         let read = BeaconReader::default().liveness(&beacon(165, false, live_in), &keys).await;
-        assert_eq!(read, Some(LiveKeys { epoch: 10, newest }));
+        assert_eq!(read, Some(LiveKeys { epoch: 10, newest, is_settled: true }));
     }
 }
 
 #[tokio::test]
 async fn liveness_is_unknown_at_an_unsynced_node_at_the_start_of_an_epoch_and_without_active_keys() {
     for (head, is_optimistic, key) in [(165, true, "7"), (161, false, "7"), (165, false, "8")] {
-        assert_eq!(BeaconReader::default().liveness(&beacon(head, is_optimistic, 0), &[key.into()]).await, None);
+        let read = BeaconReader::default().liveness(&beacon(head, is_optimistic, 0), &[key.into()]).await;
+        assert_eq!(read.filter(|read| read.is_settled), None);
     }
 }
 

@@ -185,6 +185,20 @@ fn validator_that_signs_is_paged_and_not_restarted_for_a_slow_rpc() {
     }
 }
 
+#[test]
+fn validator_with_a_slow_rpc_is_not_restarted_while_no_reference_shows_its_votes_for_a_moment() {
+    for (family, lasts) in [("Solana", "24s"), ("Solana", "40s"), ("CometBFT", "40s")] {
+        let report = run(&format!(
+            "network: {{family: {family}, references: 3}}, workloads: [{{name: signer, role: Validator}}],
+             events: [{{fault: stalled, targets: [reference-1, reference-2]}},
+               {{fault: {{errors: {{http: 429}}}}, targets: [reference-0], at: 23s, lasts: {lasts}, every: 60s}},
+               {{fault: {{slow: {{latency: 3s}}}}, targets: [signer-0], at: 130s}}],
+             expect: alert, causes: [Hung], for: 20m"
+        ));
+        assert_eq!((report.restarts, report.pages.is_empty()), (0, false), "{report:#?}");
+    }
+}
+
 /// Those answers show a rising head, which is no sync.
 #[test]
 fn validator_that_hangs_again_after_a_few_answers_is_restarted_as_soon_as_any_other() {

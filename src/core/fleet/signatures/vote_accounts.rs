@@ -32,6 +32,8 @@ const EARNS_LITTLE: MissingWork = MissingWork::new(
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LastVotes {
     pub slot: u64,
+    /// The slots by which the last vote of a sound validator may be older.
+    pub usual_delay: u64,
     /// By identity, for those with stake.
     pub votes: BTreeMap<String, LastVote>,
 }
@@ -84,10 +86,12 @@ impl Fleet {
         let shared = self.shared_keys(self.policies.get(key)?);
         let slot_time = self.block_time(&self.policies.get(key)?.policy);
         let signatures = &mut self.policies.get_mut(key)?.signatures;
-        // A cluster may start again from an earlier slot.
-        if signatures.newest.is_some_and(|newest| newest.height == read.slot)
-            || signatures.fresh(SOLANA_SLOT, now).is_some_and(|newest| newest.height > read.slot)
-        {
+        // An earlier slot is that of a node that stands, or has started from a snapshot. Only after long it is that of a
+        // cluster that has started again.
+        let is_old = |newest: NewestCommit| {
+            newest.height == read.slot || (newest.height > read.slot && now.since(newest.read_at) <= KEPT)
+        };
+        if signatures.newest.is_some_and(is_old) {
             return None;
         }
         let new_slots = signatures.fresh(SOLANA_SLOT, now).map_or(0, |newest| read.slot - newest.height);
@@ -108,7 +112,8 @@ impl Fleet {
             key.doubt = misses_with_many.then_some(STOPPED_WITH_MANY).or(earns_little.then_some(EARNS_LITTLE));
             // A vote that is only late may be so for the whole cluster.
             let miss = Downtime { is_proven: misses, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
-            key.miss = (slots > SLOTS_OF_A_LEADER && !misses_with_many).then_some(miss);
+            let is_late = misses || slots > read.usual_delay + SLOTS_OF_A_LEADER;
+            key.miss = (is_late && !misses_with_many).then_some(miss);
             key.last_signed_at = Mono(now.0.saturating_sub(age));
             key.signed_at = (!misses).then_some(key.last_signed_at);
         }

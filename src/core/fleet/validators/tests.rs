@@ -8,6 +8,7 @@ use crate::{
         testing::{network, pod, policy},
     },
     health::HealthState,
+    policy::EPOCH,
     remediation::Observation,
     signal::{Reported, Server, metrics::ATTESTATIONS},
     snapshot::TargetFacts,
@@ -61,7 +62,7 @@ impl Validators {
             self.poll(Some(identity), &[(Signal::Head, slot), (Signal::Syncing, syncing.into())]);
             let votes =
                 [("staked".into(), LastVote { earned: None, slot: slot - behind, stopped_stake: 0 })].into();
-            self.fleet.file_votes(&self.key, &LastVotes { slot, votes }, self.now).unwrap();
+            self.fleet.file_votes(&self.key, &LastVotes { slot, usual_delay: 8, votes }, self.now).unwrap();
         }
         self.facts()
     }
@@ -78,14 +79,20 @@ impl Validators {
                     (ATTESTATIONS, 5),
                 ],
             );
-            let epoch = self.now.0 / 384_000;
-            self.fleet.file_liveness(
-                &self.key,
-                LiveKeys { epoch, newest: is_live.then_some((epoch, 1)) },
-                self.now,
-            );
+            self.answer(Some(is_live.then_some(self.now.0 / EPOCH)));
         }
         self.facts().health.kind
+    }
+
+    /// The last epoch in which the one beacon node has seen the key, unless that node is away.
+    #[expect(clippy::option_option, reason = "no answer, and one without an epoch")]
+    fn answer(&mut self, seen_in: Option<Option<u64>>) {
+        let epoch = self.now.0 / EPOCH;
+        let read = seen_in.map(|seen_in| {
+            let newest = seen_in.filter(|seen_in| seen_in + 1 >= epoch).map(|seen_in| (seen_in, 1));
+            ("beacon".to_owned(), LiveKeys { epoch, newest, is_settled: true })
+        });
+        self.fleet.file_liveness(&self.key, read.as_slice(), self.now);
     }
 
     fn facts(&self) -> TargetFacts {
@@ -121,6 +128,25 @@ fn validator_that_comes_back_with_a_spare_identity_is_down_until_its_own_votes()
 }
 
 #[test]
+fn votes_that_are_as_late_as_the_others_are_no_loss() {
+    let mut validator = Validators::of_solana();
+    for behind in [10, 1].repeat(15) {
+        assert_eq!(validator.vote(10, "staked", behind, false).health.kind, HealthState::Healthy);
+    }
+}
+
+#[test]
+fn votes_at_an_earlier_slot_count_only_after_ten_minutes_without_others() {
+    for (seconds, counts) in [(60, false), (601, true)] {
+        let mut validator = Validators::of_solana();
+        validator.vote(20, "staked", 1, false);
+        let old = LastVotes { slot: 7, ..LastVotes::default() };
+        let filed = validator.fleet.file_votes(&validator.key, &old, validator.now.plus(seconds * 1000));
+        assert_eq!(filed.is_some(), counts);
+    }
+}
+
+#[test]
 fn restart_waits_for_the_first_long_gap_between_proposals_if_there_is_one_in_time() {
     let mut validator = Validators::of_solana();
     validator.vote(20, "staked", 1, true);
@@ -149,11 +175,54 @@ fn wait_ends_when_the_validator_stops_signing() {
 }
 
 #[test]
-fn liveness_outranks_the_counters_of_a_client_in_both_directions() {
+fn liveness_outranks_a_counter_that_stands() {
     let mut client = Validators::of_ethereum(&["a"]);
     assert_eq!(client.attest(1_000, true, 9_999, 1), HealthState::Healthy);
-    assert_eq!(client.attest(380, false, 0, 1), HealthState::Healthy, "one missed epoch");
-    assert_eq!(client.attest(60, false, 0, 1), HealthState::Unhealthy);
+}
+
+/// The health of a client over 12 epochs, without repetitions. Its key attests in the first slot of even epochs, and in the last
+/// of odd ones, until `stops_at`. The beacon node is away during `away`, and knows only what came after. With `is_lost`, it
+/// sees nothing from the start of `away` on. Times are seconds from the start of an even epoch.
+fn follow_client(stops_at: u64, away: std::ops::Range<u64>, is_lost: bool) -> Vec<(HealthState, u64)> {
+    let (mut client, mut states) = (Validators::of_ethereum(&["a"]), Vec::new());
+    client.now = Mono(4 * EPOCH);
+    let duties = (0..12).map(|epoch| 384 * epoch + 372 * (epoch % 2)).filter(|at| *at < stops_at);
+    for second in (10..12 * 384).step_by(10) {
+        let done = || duties.clone().filter(|at| *at <= second);
+        let (count, age) = (done().count() as u64, second - done().max().unwrap());
+        let counted = [(Signal::LastSignedAge, age), (ATTESTATIONS, count)];
+        client.poll(None, &[counted, [(Signal::Signing, 1), (Signal::BeaconNodes, 1)]].concat());
+        let is_known = |at: &u64| if is_lost { *at < away.start } else { second < away.start || *at >= away.end };
+        client.answer((!away.contains(&second)).then(|| done().filter(is_known).max().map(|at| 4 + at / 384)));
+        states.push((client.facts().health.kind, second));
+    }
+    states.dedup_by_key(|(state, _)| *state);
+    states
+}
+
+#[test]
+fn beacon_node_that_has_lost_its_memory_says_nothing_against_a_client() {
+    for start in (1_500..2_300).step_by(70) {
+        // The first restart falls between two questions.
+        for lasts in [0, 40, 400, 900] {
+            let away = start..start + lasts;
+            assert_eq!(follow_client(u64::MAX, away.clone(), false), [(HealthState::Healthy, 10)], "{away:?}");
+        }
+    }
+}
+
+#[test]
+fn client_that_stops_is_unhealthy_within_three_epochs_whether_or_not_its_beacon_node_restarts() {
+    for away in [9_999..9_999, 1_700..1_740, 2_400..2_440] {
+        let states = follow_client(1_540, away, false);
+        assert!(matches!(states[..], [.., (HealthState::Unhealthy, at)] if at <= 7 * 384 + 50), "{states:?}");
+    }
+}
+
+#[test]
+fn client_whose_counter_rises_while_no_node_sees_its_key_is_not_healthy_and_gets_no_restart() {
+    let states = follow_client(u64::MAX, 1_540..1_540, true);
+    assert!(matches!(states[..], [(HealthState::Healthy, _), (HealthState::Unknown, ..=2_740)]), "{states:?}");
 }
 
 #[test]
@@ -173,7 +242,7 @@ fn client_has_two_epochs_after_its_beacon_node_is_back() {
 #[test]
 fn new_client_is_verified_only_when_a_beacon_node_has_seen_its_keys() {
     let mut client = Validators::of_ethereum(&["a"]);
-    assert_eq!((client.attest(300, false, 0, 1), client.is_verified()), (HealthState::Healthy, false));
+    assert_eq!((client.attest(700, false, 0, 1), client.is_verified()), (HealthState::Healthy, false));
     client.attest(10, true, 0, 1);
     assert!(client.is_verified());
 }
