@@ -10,10 +10,10 @@ const WHOLE: u64 = 1_000_000;
 const RARE: u64 = WHOLE / 50;
 /// The commits that the share is measured over. The short span shows soon that the chain has become worse.
 const SPANS: [usize; 2] = [4, 32];
-/// Against a run of misses being chance. If a third of the votes is absent, that takes 11 blocks: the minute for which the
-/// preset waits on a chain with blocks of 6 s.
-const ODDS_OF_A_RUN: u64 = 100_000 * WHOLE;
-/// The same for misses between signatures. Higher, because no rule says how soon they have to show.
+/// Against a run of misses being chance. If a third of the votes is absent, that takes 15 blocks, and a sound validator
+/// has such a run once in four years of 6 s blocks.
+const ODDS_OF_A_RUN: u64 = 10_000_000 * WHOLE;
+/// The same for misses between signatures, which only add up to lost work.
 const ODDS_OF_A_SHARE: u64 = 1_000_000 * WHOLE;
 
 /// How the votes of other owners' validators come and go.

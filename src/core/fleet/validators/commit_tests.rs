@@ -102,15 +102,29 @@ fn validator_that_is_absent_as_often_as_the_others_stays_healthy() {
     }
 }
 
+/// Among a changing third, a sound validator has one about once a month.
 #[test]
-fn validator_that_stops_signing_is_unhealthy_as_soon_as_on_a_chain_with_all_votes() {
+fn run_of_eleven_misses_may_be_chance() {
+    let mut validator = Validator::new();
+    for height in 1..80 {
+        let is_absent = |of, at| if of == 0 { (50..61).contains(&at) } else { is_among_a_changing_third(of, at) };
+        assert_eq!(validator.add_block(true, is_absent), HealthState::Healthy, "at {height}");
+    }
+}
+
+#[test]
+fn validator_that_stops_signing_is_unhealthy_soon_also_among_others_that_come_and_go() {
     let usual = count_blocks_until_unhealthy(100, 40, |_, _| false).unwrap();
     let is_among_the_last_32 =
         |of, height| (1..100).filter(|other| draw(*other, height) > draw(of, height)).count() < 32;
     for sound_for in 40..46 {
-        for others in [is_among_the_last_32, |of, _| of > 67, |of, height| happens(5, of, height)] {
+        let chains = [is_among_the_last_32, |of, _| of > 67, |of, height| happens(5, of, height)];
+        for (others, further) in chains.into_iter().zip([5, 0, 0]) {
             let blocks = count_blocks_until_unhealthy(100, sound_for, others);
-            assert!(blocks.is_some_and(|blocks| blocks <= usual), "{blocks:?} and {usual}, after {sound_for}");
+            assert!(
+                blocks.is_some_and(|blocks| blocks <= usual + further),
+                "{blocks:?} and {usual}, after {sound_for}"
+            );
         }
     }
 }
