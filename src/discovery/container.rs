@@ -29,7 +29,7 @@ pub(crate) struct Container {
     /// What shows that it signs.
     pub signing: Option<String>,
     pub signs_only_by_flag: bool,
-    pub is_archive: bool,
+    pub may_keep_history: bool,
     /// Those of its probes that speak HTTP.
     pub probed_ports: Vec<Value>,
 }
@@ -59,7 +59,7 @@ impl Container {
             client: None,
             signing: setup.find_signing(),
             signs_only_by_flag: setup.signs_only_by_flag(),
-            is_archive: setup.find_archive().is_some(),
+            may_keep_history: setup.find_archive().is_some() || setup.settings.find_history_doubt().is_some(),
             name: setup.name,
             image: setup.image,
             unread: setup.unread,

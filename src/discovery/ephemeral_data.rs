@@ -18,7 +18,7 @@ impl Component<'_> {
         let may_lose = matches!(role, Role::FullNode | Role::Sentry)
             && self.guess.client.is_none_or(|client| client.signs != Signs::ByKeysInItsData)
             && self.container.unread.is_none()
-            && containers.iter().all(|container| !container.is_archive && container.signing.is_none());
+            && containers.iter().all(|container| !container.may_keep_history && container.signing.is_none());
         let is_fetched = |volume: &EphemeralVolume| {
             volume.is_restored
                 || containers.iter().any(|user| user.name == volume.container && user.settings.fetches_data())

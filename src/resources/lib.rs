@@ -59,8 +59,8 @@ pub use policy::{NodeHealthPolicy, NodeHealthPolicySpec};
 pub use remediation::*;
 pub use repair_actions::{ClaimRef, GrowAction, MemoryAction, MoveAction, ResyncAction, VolumeSwap};
 pub use resync_order::{
-    Confirmation, MethodReport, OldData, PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder, ResyncReport,
-    TrustedBlock,
+    Confirmation, KEEP_OR_DISCARD, MethodReport, OldData, PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder,
+    ResyncReport, TrustedBlock, explain_history_doubt,
 };
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,

@@ -12,6 +12,13 @@ pub const RESYNC_ORDERS: &str = "mainstay-resync";
 pub const PREPARE_CONTAINER: &str = "mainstay-prepare";
 /// The method that needs no command of the owner.
 pub const RESET: &str = "reset";
+/// What an owner can do if new data would lack a node's history.
+pub const KEEP_OR_DISCARD: &str = "use a copy of an archive, or write discardHistory: true";
+
+/// `settings`: their names.
+pub fn explain_history_doubt(settings: &str) -> String {
+    format!("by {settings}, it may keep a history that new data lack")
+}
 
 /// What to do at the next start of a pod.
 #[skip_serializing_none]
@@ -32,12 +39,28 @@ pub struct ResyncOrder {
     /// Whether the old data may be sound, so that `--delete-if-full` does not apply.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub trial: bool,
+    /// Whether the pod's spec shows that they may have a history, so that `--delete-if-full` does not apply either.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_have_history: bool,
+    /// Whether the policy gives up the history of [`ResyncReport::history_doubt`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub discard_history: bool,
 }
 
 impl ResyncOrder {
     pub fn new(id: String, method: String, expires: i64) -> Self {
         const CENTURY: i64 = 100 * 365 * 24 * 3_600;
-        Self { id, method, expires, keep_old_seconds: CENTURY, trusted_block: None, put_back: None, trial: false }
+        Self {
+            id,
+            method,
+            expires,
+            keep_old_seconds: CENTURY,
+            trusted_block: None,
+            put_back: None,
+            trial: false,
+            may_have_history: false,
+            discard_history: false,
+        }
     }
 
     /// No policy can name its method, so the init container of 0.2.0 refuses it.
@@ -99,6 +122,8 @@ pub struct ResyncReport {
     pub signs: Option<String>,
     /// The setting which shows that it is an archive.
     pub archive: Option<String>,
+    /// The settings by which it may keep more than new data would have.
+    pub history_doubt: Option<String>,
     /// What could not be read, so that it may sign or be an archive.
     pub doubt: Option<String>,
     /// All that it offers. `None` from the init container of 0.2.0, which reports only the first two fields.
@@ -150,6 +175,12 @@ pub struct OldData {
 impl ResyncReport {
     pub fn find_method(&self, name: &str) -> Option<&MethodReport> {
         self.methods.iter().flatten().find(|method| method.name == name)
+    }
+
+    /// Why it would be refused unless the policy has `discardHistory`.
+    pub fn find_history_refusal(&self, method: &str) -> Option<String> {
+        let settings = self.history_doubt.as_ref().filter(|_| method == RESET)?;
+        Some(format!("{}: {KEEP_OR_DISCARD}", explain_history_doubt(settings)))
     }
 
     /// Why an order with this method would be refused, whatever room the volume has.

@@ -15,6 +15,8 @@ use super::{
 pub(super) struct Assessment<'a> {
     args: &'a Args,
     pub survey: Survey,
+    /// Only an order says so: the flags of the node are not on its volume.
+    pub has_history_by_spec: bool,
     old_data: Vec<OldData>,
 }
 
@@ -30,7 +32,7 @@ impl<'a> Assessment<'a> {
         });
         records.retain(|record| record.has_old_data(&args.home));
         let describe = |Record { id, since, size, delete_after, .. }| OldData { id, since, size, delete_after };
-        Self { args, survey, old_data: records.into_iter().map(describe).collect() }
+        Self { args, survey, has_history_by_spec: false, old_data: records.into_iter().map(describe).collect() }
     }
 
     pub fn report(&self) -> ResyncReport {
@@ -48,6 +50,7 @@ impl<'a> Assessment<'a> {
         ResyncReport {
             signs: self.survey.signs.clone(),
             archive: self.survey.archive.clone(),
+            history_doubt: self.survey.history_doubt.clone(),
             doubt: self.survey.doubt.clone(),
             methods: Some(self.args.methods().map(method).collect()),
             old_data: self.old_data.clone(),
@@ -56,7 +59,14 @@ impl<'a> Assessment<'a> {
     }
 
     pub fn may_be_archive(&self) -> bool {
-        self.survey.archive.is_some() || (self.survey.is_of_cosmos_sdk && !self.survey.has_app_toml)
+        self.has_history_by_spec
+            || self.survey.archive.is_some()
+            || self.survey.history_doubt.is_some()
+            || self.lacks_app_toml()
+    }
+
+    fn lacks_app_toml(&self) -> bool {
+        self.survey.is_of_cosmos_sdk && !self.survey.has_app_toml
     }
 
     pub fn may_delete_first(&self) -> bool {
@@ -71,7 +81,7 @@ impl<'a> Assessment<'a> {
             format!("it gets no orders: mount the ConfigMap at {}", orders.display())
         } else if let Some(why) = &self.survey.obstacle {
             why.clone()
-        } else if method == RESET && self.survey.archive.is_none() && self.may_be_archive() {
+        } else if method == RESET && self.survey.archive.is_none() && self.lacks_app_toml() {
             "it may be an archive: mount its app.toml here too, and name that with --config".into()
         } else {
             return self

@@ -40,9 +40,13 @@ pub(super) fn begin(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
 }
 
 fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
-    let (home, assessment) = (&args.home, Assessment::make(args, None));
+    let (home, mut assessment) = (&args.home, Assessment::make(args, None));
+    assessment.has_history_by_spec = order.may_have_history;
     let report = assessment.report();
-    let refusal = report.find_refusal(&order.method).or_else(|| report.find_method(&order.method)?.explain_lack());
+    let refusal = report
+        .find_refusal(&order.method)
+        .or_else(|| report.find_history_refusal(&order.method).filter(|_| !order.discard_history))
+        .or_else(|| report.find_method(&order.method)?.explain_lack());
     let (None, Some((_, stage))) = (&refusal, args.methods().find(|(name, _)| *name == order.method)) else {
         return refuse(refusal.unwrap_or_default());
     };

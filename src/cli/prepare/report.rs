@@ -33,7 +33,11 @@ pub(super) fn assess(args: &Args) -> ResyncReport {
 /// The log has all of it, and the message as much as fits.
 pub(super) fn write(args: &Args, mut report: ResyncReport) {
     for (name, _) in args.methods() {
-        match report.find_refusal(name).or_else(|| report.find_method(name).and_then(MethodReport::explain_lack)) {
+        match report
+            .find_refusal(name)
+            .or_else(|| report.find_history_refusal(name))
+            .or_else(|| report.find_method(name).and_then(MethodReport::explain_lack))
+        {
             Some(why) => warn(&format!("an order to {name} would be refused: {why}")),
             None => drop(print(&format!("ready for an order to {name}\n"))),
         }
@@ -44,9 +48,9 @@ pub(super) fn write(args: &Args, mut report: ResyncReport) {
     let is_long = |report: &ResyncReport| json!(report).to_string().len() > LONGEST;
     // Two entries stay, so that `old-data delete` never takes one of several for the only one.
     for (letters, entries) in [(400, usize::MAX), (200, 6), (120, 4), (60, 3), (20, 2)] {
-        let ResyncReport { failure, signs, archive, doubt, methods, old_data, .. } = &mut report;
+        let ResyncReport { failure, signs, archive, history_doubt, doubt, methods, old_data, .. } = &mut report;
         let refusals = methods.iter_mut().flatten().flat_map(|method| [&mut method.refusal, &mut method.missing]);
-        for text in [failure, signs, archive, doubt].into_iter().chain(refusals).flatten() {
+        for text in [failure, signs, archive, history_doubt, doubt].into_iter().chain(refusals).flatten() {
             *text = line(first_chars(text, letters));
         }
         old_data.truncate(entries);

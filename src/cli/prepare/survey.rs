@@ -34,6 +34,7 @@ pub(super) struct Survey {
     pub usage: BTreeMap<u64, Usage>,
     pub signs: Option<String>,
     pub archive: Option<String>,
+    pub history_doubt: Option<String>,
     pub doubt: Option<String>,
     /// Why the data cannot be moved.
     pub obstacle: Option<String>,
@@ -119,6 +120,7 @@ impl Survey {
         let place = |setting| format!("{setting} ({})", path.display());
         self.signs = self.signs.take().or(settings.find_signing().map(place));
         self.archive = self.archive.take().or(settings.find_archive().map(place));
+        self.history_doubt = self.history_doubt.take().or(settings.find_history_doubt().map(place));
         self.has_app_toml |= name_of(path) == "app.toml";
         if !matches!(name_of(path), "app.toml" | "config.toml") {
             Ok(())

@@ -76,7 +76,13 @@ pub struct Client {
     pub signing_values: BTreeMap<String, Vec<String>>,
     pub archive_values: BTreeMap<String, Vec<String>>,
     pub archive_switches: Vec<String>,
-    pub is_archive_by_default: bool,
+    /// It is an archive by default, unless it has one of these flags.
+    pub archive_unless: Vec<String>,
+    /// The ends of the names of settings about history, with the values that keep no more than new data have: a word, `any`, or
+    /// a range such as `1..128`. Every other value is a doubt.
+    pub pruned_values: BTreeMap<String, Vec<String>>,
+    /// The same for a file, into which the client writes its defaults. In a flag they would show a wish.
+    pub written_defaults: BTreeMap<String, Vec<String>>,
     /// Whether its state is in another process.
     pub has_no_data: bool,
     /// Settings that name its folder, that put a part of its data elsewhere, and that let it fetch recent data.

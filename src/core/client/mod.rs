@@ -1,10 +1,10 @@
 //! PURE. What the settings of a client show: whether it signs, whether it is an archive, and where its data are. `discover`,
 //! `check`, the guards and `prepare` all ask here, so that they cannot disagree.
 
-mod archive;
 mod catalogue;
 mod config_file;
 mod container;
+mod history;
 mod sequencer;
 mod settings;
 mod signing;
@@ -25,6 +25,8 @@ pub struct PodSetup {
     pub signing: Option<String>,
     /// What shows that one keeps the state of every height.
     pub archive: Option<String>,
+    /// The settings by which one may keep more than new data would have.
+    pub history_doubt: Option<String>,
     pub unread: Box<[UnreadSettings]>,
     pub ephemeral_volumes: Box<[EphemeralVolume]>,
     /// From this height on, the Cosmos SDK refuses every block, in any release (0.53.4, `checkHalt`).
@@ -56,6 +58,7 @@ impl PodSetup {
         Self {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
+            history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all)),
             unread: unread.collect(),
             sequencer: sequencer::SequencerSetup::read(&containers),
             is_cosigner: containers

@@ -91,6 +91,69 @@ fn archive_is_found_wherever_it_is_set() {
     assert_eq!(files.map(|file| read_file(file).find_archive().is_some()), [true, true, false, false]);
 }
 
+fn find_history(script: &str) -> Option<String> {
+    let setup = PodSetup::read(&pod(script, &[]));
+    setup.archive.or(setup.history_doubt)
+}
+
+#[test]
+fn setting_about_history_is_a_doubt_unless_its_value_is_known() {
+    for (script, named) in [
+        ("reth node --prune.sender-recovery.full", "the default of reth"),
+        ("op-reth node --prune.bodies.pre-merge", "the default of op-reth"),
+        ("beacon-chain --blob-retention-epochs=4294967295", "flag blob-retention-epochs"),
+        ("beacon-chain --slots-per-archive-point 32", "flag slots-per-archive-point"),
+        ("lodestar beacon --chain.archiveDataEpochs=Infinity", "flag chain-archivedataepochs"),
+        ("agave-validator --enable-rpc-transaction-history", "flag enable-rpc-transaction-history"),
+        ("gaiad start --pruning=custom --pruning-keep-recent=9000000", "flag pruning-keep-recent"),
+        ("gaiad start --min-retain-blocks=0", "flag min-retain-blocks"),
+        ("geth --history.transactions=$LIMIT", "flag history-transactions"),
+        ("bitcoind -txindex=1", "flag txindex"),
+        ("own --disable-pruning", "flag disable-pruning"),
+        ("own --no-index=false", "flag no-index"),
+        ("NODE_TYPE=Archive own", "variable NODE_TYPE"),
+        ("OWN_RETENTION_DAYS=0 own", "variable OWN_RETENTION_DAYS"),
+    ] {
+        assert!(find_history(script).is_some_and(|found| found.contains(named)), "{script}");
+    }
+    for file in
+        ["[state-store]\nss-keep-recent = 0", "{\"pruning-enabled\": false}", "db:\r\n  StoreReceipts: all"]
+    {
+        assert!(read_file(file).find_history_doubt().is_some(), "{file}");
+    }
+}
+
+#[test]
+fn ordinary_pruned_node_is_no_doubt() {
+    for script in [
+        "geth --syncmode=snap --gcmode=full --state.scheme=path --cache.trie=15 --datadir.ancient=/old --history.chain=postmerge",
+        "op-geth --rollup.historicalrpc=https://archive.example.org --rollup.disabletxpoolgossip --blobpool.datacap=1",
+        "reth node --full --log.file.max-files=5 --rpc.max-trace-filter-blocks=100",
+        "reth node --prune.account-history.distance 10064 --prune.storage-history.distance 10064",
+        "erigon --prune.mode=minimal --torrent.download.rate=1g",
+        "besu --data-storage-format=BONSAI --sync-mode=SNAP",
+        "lighthouse bn --checkpoint-sync-url=https://a.example.org --disable-backfill-rate-limiting --freezer-dir=/old",
+        "teku --data-storage-mode=minimal",
+        "POD_INDEX=3 gaiad start --pruning=custom --pruning-keep-recent=100 --pruning-interval=10 --p2p.persistent_peers=a@b:1",
+        "agave-validator --limit-ledger-size --maximum-full-snapshots-to-retain 2 --rpc-send-default-max-retries 5",
+        "RUST_BACKTRACE=1 polkadot --state-pruning=256 --enable-offchain-indexing=false",
+        "nitro --persistent.chain=arb1 --execution.caching.archive=false --http.keepalive=1m",
+        "bitcoind -prune=550 -txindex=0",
+    ] {
+        assert_eq!(find_history(script), None, "{script}");
+    }
+    for file in [
+        "pruning = \"default\"\npruning-keep-recent = \"0\"\npruning-interval = \"0\"\nmin-retain-blocks = 0\nindex-events = []\n\
+         [telemetry]\nprometheus-retention-time = 0\n[state-sync]\nsnapshot-keep-recent = 2\n[store]\nstreamers = []",
+        "[mempool]\nkeep-invalid-txs-in-cache = false\n[storage]\ndiscard_abci_responses = false\n\
+         [tx_index]\nindexer = \"kv\"\npsql-conn = \"\"",
+        "[stages.index_account_history]\ncommit_threshold = 100000\n[prune.segments.account_history]\ndistance = 10_064",
+        "[Eth]\nNoPruning = false\nTransactionHistory = 2350000\nStateHistory = 90000\nPreimages = false",
+    ] {
+        assert_eq!(read_file(file).find_history_doubt(), None, "{file}");
+    }
+}
+
 #[test]
 fn settings_that_cannot_be_read_are_a_doubt() {
     for (script, mount, is_unread) in [

@@ -99,7 +99,7 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Memory => has_no_limit().then(|| "it has no such container with a memory limit".into()),
         Right::Move => explain_tie(pod).map(Into::into),
         Right::Resync if !pod.details.prepares => Some(format!("it has no init container {PREPARE_CONTAINER}")),
-        Right::Resync => find_refusal(policy, target),
+        Right::Resync => find_refusal(policy, target).or_else(|| policy.explain_refused_reset(pod)),
         Right::Logs | Right::Upgrade | Right::ContainerRestart => None,
     }
 }

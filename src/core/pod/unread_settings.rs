@@ -1,6 +1,6 @@
 //! What a pod may be although nothing shows it: settings that Mainstay cannot read may make it sign or keep an archive.
 
-use mainstay_resources::{Family, policy::Role};
+use mainstay_resources::{Family, KEEP_OR_DISCARD, RESET, explain_history_doubt, policy::Role};
 
 use super::PodView;
 use crate::{client::UnreadSettings, policy::Policy};
@@ -9,6 +9,12 @@ impl PodView {
     /// The setting or file that shows it to be an archive.
     pub fn find_archive(&self) -> Option<&str> {
         self.details.setup.archive.as_deref().or_else(|| self.details.resync_report.as_ref()?.archive.as_deref())
+    }
+
+    /// The settings of its spec and of its volume by which it may keep more than new data would have.
+    pub fn list_history_doubts(&self) -> impl Iterator<Item = &str> {
+        let on_volume = self.details.resync_report.as_ref().and_then(|report| report.history_doubt.as_deref());
+        self.details.setup.history_doubt.as_deref().into_iter().chain(on_volume)
     }
 }
 
@@ -26,7 +32,20 @@ impl Policy {
         ))
     }
 
-    /// Why the pod is an archive, or may be one.
+    /// Why the source `reset` of its step `resync` would not be used for the pod, whatever the node answers.
+    pub fn explain_refused_reset(&self, pod: &PodView) -> Option<String> {
+        let step = self.escalation.resync.as_ref().filter(|step| !step.discard_history)?;
+        let resets = step.from.iter().any(|source| source.prepare.as_deref() == Some(RESET));
+        Some(format!("{}: {KEEP_OR_DISCARD}", self.explain_history(pod).filter(|_| resets)?))
+    }
+
+    /// Why the pod keeps a history that new data lack, or may keep one.
+    pub fn explain_history(&self, pod: &PodView) -> Option<String> {
+        let by_doubt = || pod.list_history_doubts().next().map(explain_history_doubt);
+        self.explain_archive(pod).or_else(by_doubt)
+    }
+
+    /// Why the pod is an archive, or may be one by settings that cannot be read.
     pub fn explain_archive(&self, pod: &PodView) -> Option<String> {
         if let Some(evidence) = pod.find_archive() {
             return Some(format!("an archive node would lose its history ({evidence})"));

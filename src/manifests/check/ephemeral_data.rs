@@ -1,4 +1,4 @@
-//! Policies whose workloads, if they are in the input too, have data that would end with a pod.
+//! Policies whose workloads, if they are in the input too, have data that would end with a pod or with a reset.
 
 use mainstay_core::{
     client::{CONTAINER_RESTART_ADVICE, text},
@@ -31,6 +31,11 @@ pub fn find(objects: &[Object], pods: &[PodView]) -> Vec<Finding> {
                 && policy.selector.matches(&pod.labels)
         };
         findings.extend(pods.iter().filter(is_selected).filter_map(|pod| {
+            let message =
+                format!("no pod of {} is reset, because {}", pod.name, policy.explain_refused_reset(pod)?);
+            Some(object.finding(Weight::Warning, "spec.remediation.resync", message))
+        }));
+        findings.extend(pods.iter().filter(is_selected).filter_map(|pod| {
             let loss = policy.explain_data_loss(pod)?;
             let message =
                 format!("no step removes a pod of {}, because {loss}; {CONTAINER_RESTART_ADVICE}", pod.name);
@@ -38,4 +43,26 @@ pub fn find(objects: &[Object], pods: &[PodView]) -> Vec<Finding> {
         }));
     }
     findings
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn reset_that_a_setting_would_block_gets_a_warning() {
+        for (flag, consent, is_named) in [
+            ("history.state=500000", false, true),
+            ("history.state=500000", true, false),
+            ("history.state=128", false, false),
+        ] {
+            let text = format!(
+                "{{apiVersion: mainstay.dev/v1alpha1, kind: NodeHealthPolicy, metadata: {{name: a}}, spec: {{network: net,
+                  selector: {{matchLabels: {{app: a}}}}, role: FullNode,
+                  remediation: {{resync: {{from: [{{prepare: reset}}], discardHistory: {consent}}}}}}}}}\n---\n\
+                 {{apiVersion: v1, kind: Pod, metadata: {{name: a, labels: {{app: a}}}},
+                  spec: {{containers: [{{name: geth, args: [geth, --{flag}]}}]}}}}"
+            );
+            let said = super::super::check(&[("a.yaml".into(), text)], None).to_string();
+            assert_eq!(said.contains("by the flag history-state, it may keep a history"), is_named, "{said}");
+        }
+    }
 }

@@ -290,6 +290,7 @@ fn only_a_full_node_that_fetches_its_data_may_lose_them_and_check_names_the_othe
         ("curl -o /data/genesis.json $URL; geth --datadir /data", 8545, false),
         ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data", 8545, true),
         ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data --gcmode archive", 8545, false),
+        ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data --history.logs=0", 8545, false),
         ("curl $URL | lz4 -d | tar -xC /data; geth --datadir /data --config /a.toml", 8545, false),
         ("if [ false = true ]; then curl $URL | lz4 -d | tar -x; fi; geth --datadir /data", 8545, false),
         ("curl $URL | lz4 -d | tar -xC /data; nimbus_beacon_node --data-dir=/data", 5052, false),

@@ -7,6 +7,7 @@ mod described_chains;
 mod duties;
 mod first_alerts;
 mod hard_faults;
+mod history;
 mod known_failures;
 mod messy_faults;
 mod noise;

@@ -12,3 +12,15 @@ partSettings: [tower]
 fetchSettings: [known-validator]
 identityFiles: [validator-keypair.json]
 triedOn: RealProgram
+# Its archives are the files of its snapshots, and every node has an index of its accounts.
+prunedValues:
+  snapshots-to-retain: [any]
+  snapshot-archive-path: [any]
+  snapshot-archive-format: [any]
+  genesis-archive-unpacked-size: [any]
+  accounts-index-path: [any]
+  accounts-index-bins: [any]
+  accounts-disk-index: [any]
+  accounts-index-limit: [any]
+  accounts-index-scan-results-limit-mb: [any]
+  limit-ledger-size: ["true", 1..200000000]

@@ -20,3 +20,4 @@ requests:
 # net_peerCount is always 0.
 - {path: /ext/info, method: info.peers, params: "{}", signals: [{signal: peers, pointer: /result/numPeers}]}
 - {method: eth_getBlockByNumber, params: '["{hexHeight}", false]', hash: /result/hash}
+prunedValues: {pruning-enabled: ["true"]}

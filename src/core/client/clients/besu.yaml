@@ -10,3 +10,8 @@ signingSettings: [miner-enabled]
 archiveValues: {data-storage-format: [forest, archive]}
 homeSettings: [data-path]
 identityFiles: [key]
+prunedValues:
+  data-storage-format: [bonsai]
+  bonsai-limit-trie-logs-enabled: ["true"]
+  bonsai-historical-block-limit: [1..512]
+  history-expiry-prune: ["true"]

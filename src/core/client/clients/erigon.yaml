@@ -9,3 +9,4 @@ apiAddress: http-addr
 beaconApiPort: 5555
 signs: OnlyByFlag
 archiveValues: {prune-mode: [archive]}
+prunedValues: {prune-mode: [full, minimal], prune: [hrtc, htc], prune-h-older: [1..100000]}

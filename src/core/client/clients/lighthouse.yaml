@@ -16,3 +16,4 @@ partSettings: [freezer-dir, validators-dir]
 fetchSettings: [checkpoint-sync-url]
 identityFiles: [enr.dat, api-token.txt]
 signingFiles: [voting-keystore.json]
+prunedValues: {prune-blobs: ["true"], prune-payloads: ["true"], slots-per-restore-point: ["8192"]}

@@ -27,3 +27,4 @@ work:
   counters:
   - rises: near_requests_count_by_type_total{type="ChunkEndorsement"}
     while: near_is_validator
+prunedValues: {gc-num-epochs-to-keep: [1..5]}

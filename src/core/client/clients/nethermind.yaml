@@ -9,3 +9,9 @@ signingSettings: [init-ismining, initconfig-ismining, mining-enabled, miningconf
 archiveValues: {pruning-mode: [none], pruningconfig-mode: [none], config: [archive]}
 partSettings: [init-basedbpath]
 identityFiles: [node.key.plain, jwt-secret, protection_keys]
+prunedValues:
+  pruning-mode: [hybrid, memory, full]
+  pruningconfig-mode: [hybrid, memory, full]
+  cachemb: [any]
+  fullpruningtrigger: [any]
+  fullpruningthresholdmb: [any]

@@ -10,3 +10,4 @@ signingSettings: [web3-signer-url, keymanager]
 archiveValues: {history: [archive]}
 homeSettings: [data-dir]
 signingFiles: [remote_keystore.json]
+prunedValues: {history: [prune]}

@@ -8,4 +8,4 @@ metricsPath: /debug/metrics/prometheus
 chain: "10"
 apiAddress: http-addr
 signs: OnlyByFlag
-isArchiveByDefault: true
+archiveUnless: [prune, prune-mode, prune-h-older]

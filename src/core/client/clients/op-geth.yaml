@@ -9,3 +9,4 @@ chain: "10"
 apiAddress: http-addr
 signs: OnlyByFlag
 triedOn: RealProgram
+prunedValues: {rollup-historicalrpc: [any]}

@@ -10,3 +10,4 @@ signingSettings: [sequencer-enabled, p2p-sequencer-key]
 hasNoData: true
 identityFiles: [opnode_p2p_priv.txt, jwt.txt]
 triedOn: RealProgram
+prunedValues: {l1-beacon-archiver: [any]}

@@ -7,4 +7,4 @@ port: 8545
 chain: "10"
 apiAddress: http-addr
 signs: OnlyByFlag
-isArchiveByDefault: true
+archiveUnless: [full, minimal, prune-account-history-full, prune-account-history-distance, prune-storage-history-full, prune-storage-history-distance, prune-accounthistory-full, prune-accounthistory-distance, prune-storagehistory-full, prune-storagehistory-distance]

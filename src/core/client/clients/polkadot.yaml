@@ -19,3 +19,4 @@ work:
     with: substrate_block_height{status="finalized"}
   - rises: polkadot_parachain_bitfields_signed_total
     while: polkadot_node_is_parachain_validator
+prunedValues: {pruning: [1..1000], blocks-pruning: [archive-canonical]}

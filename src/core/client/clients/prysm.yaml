@@ -9,3 +9,4 @@ metricsAddress: monitoring-host
 portSettings: [grpc-gateway-port, http-port]
 signs: OnlyByFlag
 identityFiles: [network-keys, metaData]
+prunedValues: {beacon-db-pruning: ["true"], blob-retention-epochs: [1..4096]}

@@ -13,3 +13,4 @@ partSettings: [data-beacon-path, data-validator-path]
 fetchSettings: [initial-state]
 identityFiles: [generated-node-key.dat, local-enr-seqno.dat]
 signingFolders: [slashprotection]
+prunedValues: {data-storage-mode: [minimal, prune]}

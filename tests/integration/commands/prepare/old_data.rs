@@ -104,6 +104,23 @@ fn those_of_an_archive_go_only_if_a_user_says_so() {
 }
 
 #[test]
+fn those_that_may_have_a_history_are_not_given_up_for_room_or_after_a_success() {
+    for (settings, by_spec) in [("receipt-retention = 0", false), ("", true)] {
+        let start = |more: &[&str]| {
+            let pod = Pod::with_order("download").with_arguments(&[&ARGUMENTS[..], more].concat());
+            pod.add(&[("config/own.toml", settings)]);
+            pod.order(&json!({"method": "download", "mayHaveHistory": by_spec}));
+            (pod.start(), pod)
+        };
+        assert!(start(&["--new-size=900Pi", "--delete-if-full"]).0.is_some_and(|why| why.contains("free space")));
+        let (_, pod) = start(&[]);
+        pod.write("orders/confirmed_a-1", &json!({"deleteAfter": 1}).to_string());
+        pod.start();
+        assert!(!pod.old_data().is_empty(), "{settings}");
+    }
+}
+
+#[test]
 fn without_room_they_are_given_up_only_with_consent() {
     let start = |arguments: &[&str]| {
         let pod = Pod::with_order("reset").with_arguments(&[&ARGUMENTS[..2], arguments].concat());

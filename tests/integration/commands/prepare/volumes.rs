@@ -39,6 +39,15 @@ fn signers_archives_and_doubts_are_reported_before_any_order_and_refused() {
 }
 
 #[test]
+fn unknown_setting_about_history_needs_the_consent_of_the_policy() {
+    let pod = with_files(&[("config/app.toml", "[state-store]\nss-keep-recent = 0")]);
+    pod.assert_refused("state-store-ss-keep-recent in its configuration (config/app.toml)");
+    pod.assert_refused("discardHistory: true");
+    pod.order(&json!({"id": "a-2", "discardHistory": true}));
+    assert_eq!(pod.start(), None);
+}
+
+#[test]
 fn cosmos_node_is_reset_only_if_its_pruning_can_be_read() {
     let pod = with_files(&[("data/application.db/1.ldb", "state")]);
     pod.assert_refused("may be an archive");

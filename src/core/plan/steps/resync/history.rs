@@ -1,6 +1,6 @@
 //! Whether a node has a history that new data may lack.
 
-use mainstay_resources::Family;
+use mainstay_resources::{Family, KEEP_OR_DISCARD};
 
 use super::cause::Found;
 use crate::{
@@ -26,7 +26,7 @@ pub(super) fn check(
 ) -> Result<(), Obstacle> {
     // In other families, pruned nodes keep all blocks too.
     let reports_it = situation.snapshot.policy.family == Family::CometBFT;
-    let archive = situation.snapshot.policy.explain_archive(&target.pod);
+    let archive = situation.snapshot.policy.explain_history(&target.pod);
     let why = match (&archive, has_first_block(situation, &target.pod)) {
         _ if step.discard_history => return Ok(()),
         (Some(why), _) => why.as_str(),
@@ -36,7 +36,7 @@ pub(super) fn check(
         }
         _ => return Ok(()),
     };
-    impossible(format!("{why}: use a copy of an archive, or write discardHistory: true"))
+    impossible(format!("{why}: {KEEP_OR_DISCARD}"))
 }
 
 /// Whether a claim is of a sibling that is known to keep as much history as the target may have.
@@ -46,6 +46,7 @@ pub(super) fn is_kept_by(situation: &Situation<'_>, target: &TargetSnapshot, cla
     pods.find(|pod| policy.chain_claim(pod) == Ok(claim)).is_some_and(|pod| {
         let needs_all_blocks = policy.family == Family::CometBFT && has_first_block(situation, own) != Some(false);
         (pod.find_archive().is_some() || policy.explain_archive(own).is_none())
+            && own.list_history_doubts().all(|doubt| pod.list_history_doubts().any(|same| same == doubt))
             && (!needs_all_blocks || has_first_block(situation, pod) == Some(true))
     })
 }

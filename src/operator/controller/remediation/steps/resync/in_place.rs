@@ -1,7 +1,10 @@
 //! Orders the init container to replace the data: it runs exactly while the node is stopped.
 
+use std::sync::Arc;
+
 use mainstay_core::{
     pod::PodView,
+    policy::Policy,
     remediation::{Observation, Progress},
 };
 use mainstay_resources::{
@@ -32,6 +35,14 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
     let (pod, method) = (&running.object.spec.target.pod, action.prepare.clone().unwrap_or_default());
     let mut order = ResyncOrder::new(running.uid.clone(), method, from_now(running, VALID_AT_FIRST));
     order.trial = action.trial == Some(true);
+    let policy = running.snapshot().map(|snapshot| snapshot.policy);
+    let has_no_history = |(policy, pod): (&Arc<Policy>, Arc<PodView>)| policy.explain_history(&pod).is_none();
+    order.discard_history = policy
+        .as_ref()
+        .and_then(|policy| policy.escalation.resync.as_ref())
+        .is_some_and(|step| step.discard_history);
+    order.may_have_history =
+        !order.discard_history && !policy.as_ref().zip(current_pod(running)).is_some_and(has_no_history);
     order.trusted_block = find_trusted_block(running).await;
     let is_of_a_user = |order: ResyncOrder| {
         order.put_back.is_some()
@@ -169,7 +180,7 @@ pub(super) async fn end_order(running: &RunningRemediation<'_>) -> Result<Outcom
     // The init container of 0.2.0 has not looked whether it set an archive aside, and no command shows that it has
     // brought all history back.
     let needs_a_user = current_pod(running).is_none_or(|pod| {
-        running.snapshot().is_none_or(|snapshot| snapshot.policy.explain_archive(&pod).is_some())
+        running.snapshot().is_none_or(|snapshot| snapshot.policy.explain_history(&pod).is_some())
             || pod.details.resync_report.as_ref().is_none_or(|report| report.methods.is_none())
     });
     let action = running.object.spec.action.resync.as_ref();
