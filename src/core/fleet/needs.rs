@@ -15,7 +15,7 @@ use crate::{
     pod::PodView,
     policy::{Key, Policy, reads_op_node, two_epochs},
     signal::{Fault, Mono, Now, Reading, Server, Signal, Unknown, Value, Wall},
-    snapshot::Dependency,
+    snapshot::{Dependency, SyncFacts},
     work::optimism,
 };
 
@@ -373,8 +373,11 @@ impl<'a> Partners<'a> {
                 || self.failed_restart_of(consensus).is_none())
     }
 
-    /// When the restart of a replica ended as a failure, if it has not worked since.
+    /// When the restart of a replica ended as a failure, if it has not worked since, and is not just slow to start.
     fn failed_restart_of(&self, member: Member<'_>) -> Option<Server> {
+        if member.starts(self.now.mono) {
+            return None;
+        }
         let (policy, slot) = (&member.entry.policy.id, slot_of(&member.target.pod));
         let failed = self.journal.iter().filter(|entry| {
             entry.serves(policy)
@@ -474,6 +477,13 @@ impl Member<'_> {
         } else {
             lasting.next().map(|finding| finding.evidence.clone())
         }
+    }
+
+    /// Whether its log shows progress, or it reports no block yet.
+    fn starts(&self, now: Mono) -> bool {
+        let (policy, target) = (&self.entry.policy, self.target);
+        target.find_logged_progress(policy, now).is_some()
+            || sync(&target.state.latest_values, policy.limits.evidence_max_age, now).1 == SyncFacts::Nothing
     }
 
     fn answers(&self, now: Mono) -> bool {

@@ -52,6 +52,10 @@ impl ContainerRun {
         }
     }
 
+    pub const fn has_imported(&self) -> bool {
+        self.rises >= RISES
+    }
+
     pub const fn has_worked(&self) -> bool {
         self.worked_at.is_some()
     }

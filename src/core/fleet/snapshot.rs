@@ -391,6 +391,8 @@ fn target_facts(
             && !target.pod.is_pending()
         {
             Start::NoPodHasAnswered
+        } else if let Some(until) = target.find_logged_progress(policy, now) {
+            Start::Progresses(until)
         } else {
             let deadline = || target.answers.find_answer_deadline(&target.pod, policy, target.state.health());
             match target.answers.start(&target.pod, values.fault) {

@@ -16,6 +16,8 @@ pub struct Inspection {
     pub read_at: Mono,
     pub logged: Option<LoggedCause>,
     pub quote: Option<crate::signal::log::Quote>,
+    /// Of the run of the node's container that began at this time.
+    pub progress: Option<(Server, crate::signal::log::LoggedProgress)>,
     pub machine: Option<Result<Machine, String>>,
     /// The claim that holds the chain.
     pub claim: Option<Result<Claim, String>>,

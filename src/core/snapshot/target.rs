@@ -159,6 +159,8 @@ pub enum Start {
     NoAnswerYet,
     /// Its port has opened, and until then its silence may still be that of its start.
     JustOpened(Mono),
+    /// Its log shows that its start or its sync gets on. Without another line, that counts until then.
+    Progresses(Mono),
     /// No target of the policy has answered this process, so the port may be the wrong one.
     NoPodHasAnswered,
 }

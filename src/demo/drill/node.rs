@@ -12,7 +12,7 @@ use mainstay_core::policy::{WorkMetrics, two_epochs};
 use super::{
     MINUTE, SECOND,
     fault::{Crash, Fault},
-    format::Event,
+    format::{Event, Repair},
     pairs::LostBlocks,
     process::Process,
     resources::Resources,
@@ -55,6 +55,11 @@ pub(super) struct ActiveFault<'a> {
 }
 
 impl ActiveFault<'_> {
+    /// Whether it is work that ends by itself, and no sooner by a restart.
+    fn gets_on(&self) -> bool {
+        self.event.lasts.is_some() && !self.event.ended_by.contains(&Repair::Restart)
+    }
+
     /// Whether it is too small ever to keep a node from working.
     pub fn is_noise(&self) -> bool {
         matches!(self.event.fault, Fault::Slow { latency } if latency.as_std() < TOO_SLOW)
@@ -280,10 +285,14 @@ impl<'a> Node<'a> {
         self.request_faults(now).contains(&(RequestFault::Hang, 100))
     }
 
-    pub fn list_logged_lines(&self) -> impl Iterator<Item = &str> {
+    /// A real program prints how far it has come, so the line of one that gets on has a number that rises.
+    pub fn list_logged_lines(&self) -> impl Iterator<Item = String> {
         self.faults.iter().filter_map(|active| match (&active.event.log, &active.event.fault) {
-            (None, Fault::CrashLoop(crash)) => Some(crash.message.as_str()),
-            (log, _) => log.as_deref(),
+            (None, Fault::CrashLoop(crash)) => Some(crash.message.clone()),
+            (Some(line), _) if active.gets_on() => {
+                Some(format!("{line} n={}", self.last.now.saturating_sub(active.since) / SECOND))
+            }
+            (log, _) => log.clone(),
         })
     }
 

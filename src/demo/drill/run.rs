@@ -393,8 +393,8 @@ impl<'a> Run<'a> {
                             .any(|event| event.log.is_some() || matches!(event.fault, Fault::CrashLoop(_))))
                 {
                     let halt = upgrade.and_then(|upgrade| upgrade.log_of(node));
-                    let lines = node.list_logged_lines().chain(halt.as_deref());
-                    self.cluster.api.set_log(&key, lines.flat_map(|line| [line, "\n"]).collect());
+                    let lines = node.list_logged_lines().chain(halt);
+                    self.cluster.api.set_log(&key, lines.map(|line| line + "\n").collect());
                 }
                 machines.run_script(&if is_sidecar { sidecar_of(&key) } else { key }, script);
             }

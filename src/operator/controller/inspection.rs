@@ -163,8 +163,8 @@ async fn inspect(
     }
     let is_lost = matches!(found.machine, Some(Ok(Machine { lost_since: Some(_), .. })));
     if wanted.log && !is_lost {
-        (found.logged, found.quote) =
-            super::logs::read_cause(ctx, snapshot, journal, (wanted.target, wanted.down_for), usual, now).await;
+        let read = super::logs::read(ctx, snapshot, journal, (wanted.target, wanted.down_for), usual, now).await;
+        (found.logged, found.quote, found.progress) = (read.logged, read.quote, read.progress);
     }
     found
 }

@@ -1,4 +1,4 @@
-//! Reads the log of a target that does not work, and keeps its cause and a few masked lines.
+//! Reads the log of a target that does not work, and keeps its cause, its progress and a few masked lines.
 
 use std::sync::Arc;
 
@@ -7,8 +7,8 @@ use mainstay_core::{
     health::HealthState,
     plan::steps::{Right, changed_at},
     signal::{
-        Now,
-        log::{Log, Quote, UsualLines},
+        Now, Server,
+        log::{Log, LoggedProgress, Quote, UsualLines},
     },
     snapshot::{PolicySnapshot, TargetSnapshot},
 };
@@ -37,17 +37,25 @@ pub(super) async fn read_usual_lines(ctx: &Context, snapshot: &PolicySnapshot) -
     Some(UsualLines::read(&log.await.ok()?))
 }
 
+/// What the log of a target shows.
+#[derive(Default)]
+pub(super) struct Reading {
+    pub logged: Option<LoggedCause>,
+    pub quote: Option<Quote>,
+    pub progress: Option<(Server, LoggedProgress)>,
+}
+
 /// A line stays known for as long as its container runs: a node that has stopped may still log about its peers.
-pub(super) async fn read_cause(
+pub(super) async fn read(
     ctx: &Context,
     snapshot: &PolicySnapshot,
     journal: &[Arc<NodeRemediation>],
     (target, down_for): (&TargetSnapshot, u64),
     usual: &UsualLines,
     now: Now,
-) -> (Option<LoggedCause>, Option<Quote>) {
+) -> Reading {
     let (client, policy, pod) = (&ctx.clients.actuator, &snapshot.policy, &*target.pod);
-    let Some(container) = policy.node_container(pod) else { return (None, None) };
+    let Some(container) = policy.node_container(pod) else { return Reading::default() };
     // What a full disk has caused is over once it has grown.
     let growths =
         journal.iter().filter(|step| step.spec.action.grow.is_some() && step.phase() == Phase::Succeeded);
@@ -72,7 +80,7 @@ pub(super) async fn read_cause(
         of_other_container = text.ok().and_then(|text| Log::read(&text, true, usual).quote(None));
     }
     if pod.is_pending() {
-        return (None, of_other_container);
+        return Reading { quote: of_other_container, ..Reading::default() };
     }
     let mut texts = Vec::new();
     if has_exited && may_read {
@@ -88,9 +96,14 @@ pub(super) async fn read_cause(
     if pod.ready && container.running_since.is_some_and(|since| now.server.since(since) > LOGGED_BEFORE) {
         texts.reverse();
     }
+    let mut progress = target.inspection.as_ref().and_then(|inspection| inspection.progress);
     let readings = texts.into_iter().filter_map(|(text, end)| {
         let text = text.inspect_err(|error| tracing::debug!(pod = pod.name, "{error}")).ok()?;
         let log = Log::read(&text, end == LogEnd::Failed, usual);
+        if let Some(run) = container.running_since.filter(|_| end == LogEnd::Running) {
+            let before = progress.filter(|(of, _)| *of == run).map(|(_, before)| before);
+            progress = log.find_progress(usual, before, now.mono).map(|found| (run, found));
+        }
         let found = LoggedCause::find(&text, &log, end, &policy.log_lines, now.mono);
         let quote = log.quote(found.as_ref().and_then(|found| found.words.as_deref())).filter(|_| may_read);
         Some((found, quote))
@@ -107,7 +120,7 @@ pub(super) async fn read_cause(
     let best = readings.chain([before]).min_by_key(|(found, quote)| {
         (found.as_ref().is_none_or(LoggedCause::is_inferred), found.is_none(), quote.is_none())
     });
-    match (best.unwrap_or_default(), known) {
+    let (logged, quote) = match (best.unwrap_or_default(), known) {
         ((Some(found), quote), Some(known))
             if (&found.evidence, found.has_exited) == (&known.evidence, known.has_exited) =>
         {
@@ -117,5 +130,6 @@ pub(super) async fn read_cause(
             (found, of_other_container.or(quote))
         }
         (best, _) => best,
-    }
+    };
+    Reading { logged, quote, progress }
 }

@@ -28,6 +28,7 @@ mod rollups;
 mod scenarios;
 mod signers;
 mod slow_nodes;
+mod slow_starts;
 mod sound_data;
 mod trials;
 mod upgrades;

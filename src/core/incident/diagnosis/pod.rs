@@ -4,13 +4,17 @@ use crate::{
     cause::{Cause, Diagnosis},
     incident::Case,
     pod::PodView,
+    policy::reads_op_node,
     signal::Mono,
+    snapshot::{Start, SyncFacts},
 };
 
 /// A crash is noticed up to a few polls before the kubelet records it, and clocks differ (milliseconds).
 const EXIT_SLACK: u64 = 15_000;
 /// A pod may take this much longer than its grace period to end (milliseconds).
 const ENDING_SLACK: u64 = 30_000;
+/// By this age of a container, its log has shown whether its start gets on (milliseconds).
+const LOG_READ_WITHIN: u64 = 40_000;
 
 impl Diagnosis {
     pub(crate) fn of_repeated_crashes(pod: &PodView) -> Self {
@@ -121,10 +125,27 @@ pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis
     })
 }
 
+/// What shows that a symptom is a part of the node's start.
+fn find_start(case: &Case<'_>, found: &Diagnosis) -> Option<&'static str> {
+    let facts = &case.target.facts;
+    let lacks_blocks = matches!(found.cause, Cause::Stalled | Cause::Behind) && facts.never_healthy;
+    if matches!(facts.start, Start::Progresses(_)) && found.depth() < 2 {
+        Some("it does not work yet, and its log shows progress")
+    } else if lacks_blocks && facts.sync == SyncFacts::Nothing && reads_op_node(&case.policy.sources) {
+        Some("it reports no block yet, as op-node does while it walks back through L1")
+    } else {
+        let is_new = facts.running_for.is_some_and(|age| age < LOG_READ_WITHIN);
+        (lacks_blocks && is_new).then_some("its container has just started, and has not caught up yet")
+    }
+}
+
 /// The innermost error explains a crash loop or a symptom. What a process logged before it hung, or logs while it starts, does not.
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let (pod, is_in_a_loop) = (&case.symptoms.pod, find_crash_loop(case).is_some());
     let crashes = is_in_a_loop || pod.waiting_reason == "CrashLoopBackOff" || pod.fatal_exit;
+    if let Some(evidence) = find_start(case, &found).filter(|_| !crashes) {
+        return Diagnosis::new(Cause::Starting, evidence);
+    }
     let logged =
         case.symptoms.logged.as_ref().filter(|logged| logged.is_inferred() && logged.has_exited == crashes);
     let by_exit = pod

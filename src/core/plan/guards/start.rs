@@ -42,6 +42,10 @@ pub(crate) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
+    // No end is named: the next line moves it.
+    if matches!(facts.target.start, Start::Progresses(_)) && !facts.target.by_hand {
+        return Blocked::because("its log shows progress, and a restart would begin that work again");
+    }
     if let Some(Start::JustOpened(until)) = silent_start(facts) {
         return Blocked::until(until, "the node has just opened its port, and may answer soon");
     }

@@ -60,7 +60,7 @@ pub struct Log {
     pub(super) has_failed: bool,
 }
 
-/// The errors that a healthy node prints too.
+/// The errors that a healthy node prints too, and the work that it does in the background.
 #[derive(Clone, Debug, Default)]
 pub struct UsualLines(BTreeSet<String>);
 
@@ -125,7 +125,12 @@ impl Entry {
 impl UsualLines {
     pub fn read(healthy_log: &str) -> Self {
         let entries = Log::read(healthy_log, false, &Self::default()).entries;
-        Self(entries.iter().filter(|entry| entry.level > Level::Routine).map(Entry::to_pattern).collect())
+        let telling = entries.iter().filter(|entry| entry.level > Level::Routine || entry.names_work());
+        Self(telling.map(Entry::to_pattern).collect())
+    }
+
+    pub(super) fn contains(&self, entry: &Entry) -> bool {
+        self.0.contains(&entry.to_pattern())
     }
 }
 
@@ -159,7 +164,7 @@ impl Log {
             }
         }
         for entry in entries.iter_mut().filter(|entry| entry.level > Level::Routine) {
-            if usual.0.contains(&entry.to_pattern()) {
+            if usual.contains(entry) {
                 entry.level = Level::Routine;
             }
         }

@@ -3,9 +3,11 @@
 mod entries;
 mod innermost;
 mod mask;
+mod progress;
 mod quote;
 
 pub use entries::{Log, UsualLines, drop_routine};
+pub use progress::LoggedProgress;
 pub use quote::Quote;
 use regex::{Regex, RegexBuilder};
 

@@ -10,6 +10,17 @@ use crate::{
 };
 
 impl Node<'_> {
+    /// An op-node opens its port before it has found its heads, and reports block 0 until then (1.16.11, `FindL2Heads`).
+    fn walks_back(&self) -> bool {
+        let is_of_its_start = |active: &ActiveFault<'_>| {
+            let start = self.process.as_ref().map(|process| process.since..process.since + process.starts_in);
+            matches!(active.event.fault, Fault::Stalled { .. })
+                && active.gets_on()
+                && start.is_some_and(|start| start.contains(&active.since))
+        };
+        self.software == Software::OpNode && self.faults.iter().any(is_of_its_start)
+    }
+
     /// What its pod does; `None` while that is not scheduled.
     pub fn script(&self, now: u64) -> Option<Script> {
         let Process { mut container, since_height: started_at, .. } = self.process.clone()?;
@@ -53,6 +64,7 @@ impl Node<'_> {
         let is_stalled =
             self.faults.iter().any(|of| matches!(of.event.fault, Fault::Stalled { .. } | Fault::WrongState {}));
         let condition = match self.head {
+            _ if self.walks_back() => Condition::Stuck(0),
             None if !is_stalled => Condition::Well,
             _ if syncs => Condition::Syncing(self.height()),
             _ => Condition::Stuck(self.height()),
