@@ -93,6 +93,14 @@ impl Fleet {
         entry.into_iter().flat_map(|entry| self.links(entry)).map(|link| Key::of(&link.other.policy)).collect()
     }
 
+    /// The pods that a target needs or that need it, each with its policy.
+    pub(crate) fn list_partners(&self, policy: &Policy, uid: &str) -> Vec<(&Policy, &PodView)> {
+        let Some(entry) = self.policies.get(&Key::of(policy)) else { return Vec::new() };
+        let Some(target) = entry.targets.get(uid) else { return Vec::new() };
+        let partners = self.links(entry).into_iter().flat_map(|link| link.partners_of(target));
+        partners.map(|partner| (&*partner.entry.policy, &*partner.target.pod)).collect()
+    }
+
     /// Why needs of a policy have not their full effect.
     pub fn explain_needs(&self, policy: &Policy) -> Vec<String> {
         let explain = |Need { policy: name, matching }: &Need| {

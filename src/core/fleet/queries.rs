@@ -37,6 +37,10 @@ impl FleetQueries for Fleet {
         Self::find_record(self, policy, pod)
     }
 
+    fn list_partners(&self, policy: &Policy, uid: &str) -> Vec<(&Policy, &PodView)> {
+        Self::list_partners(self, policy, uid)
+    }
+
     fn find_signing_doubt(&self, policy: &Policy, pod: &PodView) -> Option<String> {
         Self::find_signing_doubt(self, policy, pod)
     }

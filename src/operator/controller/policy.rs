@@ -420,9 +420,10 @@ pub async fn sweep(ctx: &Context) {
         *place += 1;
         let born = entry.metadata.creation_timestamp.as_ref().map_or(now.0, |time| time.0.as_millisecond());
         let old = now.since(Server(born)) > AGE;
-        // Later pods of the replica get their memory limit or their image from it.
+        // Later pods of the replica get their memory limit or their image from it, and no data that were of no use.
         let step = Step::of(&spec.action);
-        let outlasts_the_pod = (step == Step::Memory || step.changes_the_image()) && acted_at(&entry).is_some();
+        let outlasts_the_pod = (matches!(step, Step::Memory | Step::Resync) || step.changes_the_image())
+            && acted_at(&entry).is_some();
         let is_needed = outlasts_the_pod && lasting.insert((slot, step));
         if *place > KEPT
             && !is_needed

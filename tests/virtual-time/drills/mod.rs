@@ -32,6 +32,7 @@ mod slow_starts;
 mod sound_data;
 mod trials;
 mod upgrades;
+mod useless_data;
 
 use std::{
     collections::BTreeMap,

@@ -20,6 +20,7 @@ pub trait FleetQueries: Debug {
     fn find_diagnosis(&self, policy: &Policy, target: &TargetSnapshot, now: Now) -> Option<Diagnosis>;
     fn repair_facts(&self, policy: &Policy, uid: &str, now: Mono) -> RepairFacts;
     fn find_record(&self, policy: &Policy, pod: &PodView) -> Option<&ReplicaRecord>;
+    fn list_partners(&self, policy: &Policy, uid: &str) -> Vec<(&Policy, &PodView)>;
     fn find_signing_doubt(&self, policy: &Policy, pod: &PodView) -> Option<String>;
     fn is_claim_of_signer(&self, namespace: &str, claim: &str) -> bool;
     fn healthy_nodes<'a>(&'a self, policy: &'a Policy)

@@ -2,6 +2,7 @@
 
 mod cause;
 mod history;
+mod in_vain;
 mod proof;
 mod source;
 
@@ -26,6 +27,10 @@ pub(crate) use source::check_room;
 
 /// Those of a swap of volumes. In place there are two.
 pub const STAGES: u8 = 7;
+/// In the message of a resync that has failed although the data were replaced.
+pub const WITH_NEW_DATA: &str = "with the new data";
+/// The command that takes back the last blocks.
+pub const ROLLBACK: &str = "rollback";
 /// The restart that comes with new data may help for a while, and a success gives up the old ones (milliseconds).
 const TRIAL_WORKS_FOR: u64 = 4 * 60_000;
 
@@ -131,7 +136,7 @@ fn plan_resync(
         return waits("the next start of its container may succeed");
     }
 
-    let trial = (found.cause == mainstay_resources::policy::ResyncCause::Stalled).then_some(true);
+    let trial = found.is_trial().then_some(true);
     let least = trial.map_or(0, |_| TRIAL_WORKS_FOR.min(step.within.as_millis() / 2));
     let clear = Duration::from_millis(situation.snapshot.policy.clear_for().max(least));
     let resync = ResyncAction { prepare, snapshot, trial, keep_old: step.keep_old, within: step.within, clear };

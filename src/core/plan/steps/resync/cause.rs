@@ -6,7 +6,7 @@ use crate::{
     plan::{Step, steps::Situation},
     policy::ResyncStep,
     signal::{Signal, kubernetes::KnownExit},
-    snapshot::{Pace, SyncFacts, TargetSnapshot},
+    snapshot::{Pace, Start, SyncFacts, TargetSnapshot},
 };
 
 /// The speed of a sync is judged after this time (milliseconds).
@@ -18,6 +18,8 @@ const LONG_RUN: u64 = 10 * 60_000;
 
 /// The kubelet has then tried for two and a half minutes, and the log has been read.
 const FAILED_STARTS: u64 = 6;
+/// Exits on a wrong state. The kubelet has then tried for over half a minute.
+const REJECTIONS: u64 = 4;
 
 /// What shows the cause.
 #[derive(Clone, Copy, Debug)]
@@ -37,6 +39,17 @@ pub(super) struct Found {
     pub lacks_data: bool,
     /// False after a single exit.
     pub is_certain: bool,
+}
+
+impl Found {
+    /// Whether the data may be sound, so that they return if others do not help. A defect of the client rejects a block with the
+    /// same words as a wrong state.
+    pub const fn is_trial(self) -> bool {
+        matches!(
+            (self.cause, self.basis),
+            (ResyncCause::Stalled, _) | (ResyncCause::WrongState, Basis::Own | Basis::Heads)
+        )
+    }
 }
 
 /// With its evidence.
@@ -90,10 +103,19 @@ pub(super) fn find(
     if ends_so && runs_for > Some(RECOVERED_AFTER) && advances {
         return None;
     }
+    // One that reports no block yet may read its data before it does, as op-node does for an hour.
+    let starts = matches!(target.facts.start, Start::Progresses(_))
+        || (cause == ResyncCause::Stalled && target.facts.sync == SyncFacts::Nothing);
+    if starts && !ends_so {
+        return None;
+    }
     let last_run = container.and_then(|node| Some(node.failed_at?.since(node.failed_start?))).unwrap_or(0);
     // Restarts of last month say nothing about the next start.
     let repeats = target.pod.restarts >= 2 && last_run < LONG_RUN;
-    let keeps_ending = runs_for.is_none() && (repeats || target.pod.waiting_reason == "CrashLoopBackOff");
+    // Meanwhile the other nodes reach that block, and show whether their release accepts it.
+    let is_early = cause == ResyncCause::WrongState && container.is_some_and(|node| node.exits < REJECTIONS);
+    let keeps_ending =
+        runs_for.is_none() && !is_early && (repeats || target.pod.waiting_reason == "CrashLoopBackOff");
     // Each start of the container would else withdraw the resync. One that gets further may have been repaired.
     let is_decided = situation.entries_of(target, Step::Resync).any(|entry| !entry.phase().is_final())
         && runs_for <= Some(2 * last_run + 1_000);

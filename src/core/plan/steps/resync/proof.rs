@@ -25,29 +25,10 @@ pub(super) fn check(
     found: Found,
 ) -> Result<(), Obstacle> {
     check_fork(situation, target)?;
-    if found.cause == ResyncCause::Stalled {
-        check_other_trials(situation, target)?;
-    }
+    super::in_vain::check(situation, target, found)?;
     check_namespace(situation, step, target, found)?;
     check_release(situation, step, target, found)?;
     if found.lacks_data { Ok(()) } else { check_template(situation, target) }
-}
-
-/// What did not help one replica is not repeated on the next.
-fn check_other_trials(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
-    let was_in_vain = |sibling: &&TargetSnapshot| {
-        let last = situation
-            .last_taken(sibling, crate::plan::Step::Resync)
-            .map(|(_, step)| step)
-            .filter(|step| step.phase() == mainstay_resources::Phase::Failed);
-        sibling.facts.never_healthy
-            && last.is_some_and(|step| {
-                step.spec.action.resync.as_ref().is_some_and(|action| action.trial == Some(true))
-            })
-    };
-    list_siblings(situation, target).into_iter().find(was_in_vain).map_or(Ok(()), |sibling| {
-        impossible(format!("new data have not helped {}: check what both share", sibling.facts.pod))
-    })
 }
 
 /// A majority of own nodes can outvote the one that is right, together with its reference.

@@ -5,7 +5,7 @@ use mainstay_resources::{
     policy::{DataSource, ResyncCause, SnapshotSource},
 };
 
-use super::{cause::Found, history};
+use super::{ROLLBACK, cause::Found, history, in_vain};
 use crate::{
     plan::{
         Step,
@@ -57,12 +57,19 @@ pub(super) fn choose(
         failed.any(|entry| entry.spec.action.resync.as_ref().is_some_and(|action| takes_from(action, source)))
     };
     let mut sources: Vec<_> = step.from.iter().collect();
-    sources.sort_by_cached_key(has_failed_on_a_sibling);
+    // Each trial costs two restarts, and new data repair whatever a rollback does.
+    let is_blind =
+        |source: &DataSource| found.cause == ResyncCause::Stalled && source.prepare.as_deref() == Some(ROLLBACK);
+    sources.sort_by_cached_key(|source| (is_blind(source), has_failed_on_a_sibling(source)));
+    let in_vain = in_vain::list(situation, target);
     let mut reasons = Vec::new();
     for source in sources {
         let name = source.prepare.as_deref().unwrap_or("snapshot");
         let chosen = match &source.snapshot {
             _ if was_used(source) => impossible(format!("it was used less than {} ago", step.cooldown)),
+            _ if in_vain.iter().any(|action| takes_from(action, source)) => {
+                impossible("it has not helped, and the node has not recovered since")
+            }
             Some(source) => plan_swap(situation, step, source, target, found).map(|swap| (None, Some(swap))),
             None => check_in_place(situation, step, name, target, found).map(|()| (source.prepare.clone(), None)),
         };
@@ -94,7 +101,7 @@ fn check_in_place(
             "the pod has no init container {PREPARE_CONTAINER}: add it, and delete this pod"
         ));
     }
-    if method == "rollback" && found.cause == ResyncCause::Behind {
+    if method == ROLLBACK && found.cause == ResyncCause::Behind {
         return impossible("it does not help a node that is behind");
     }
     if let Some(refusal) = pod.details.resync_report.as_ref().and_then(|report| report.find_refusal(method)) {
@@ -117,7 +124,7 @@ fn check_in_place(
 /// An init container that reports its methods measures the volume itself, and changes nothing if that lacks room.
 pub(crate) fn check_room(method: &str, reported: Option<&MethodReport>, used: Option<i64>) -> Result<(), String> {
     match used {
-        _ if reported.map_or(method == "rollback", |method| !method.doubles) => Ok(()),
+        _ if reported.map_or(method == ROLLBACK, |method| !method.doubles) => Ok(()),
         Some(used) if used > HALF => Err(format!(
             "its disk is {}% full, and has no room for new data beside the old: enlarge it, or give {PREPARE_CONTAINER} \
              --new-size or --delete-if-full",

@@ -8,7 +8,10 @@ use std::sync::Arc;
 
 use mainstay_core::{
     health::HealthState,
-    plan::{Step, steps::changed_at},
+    plan::{
+        Step,
+        steps::{changed_at, resync::WITH_NEW_DATA},
+    },
     pod::PodView,
     remediation::{Observation, Outcome, Progress},
     snapshot::Plan,
@@ -54,13 +57,19 @@ impl Perform for Resync {
         let crashes = pod.restarts >= CRASHES && pod.waiting_reason == "CrashLoopBackOff";
         let mut observation = match unfinished {
             Some(failed @ Observation::Failed(_)) => failed,
+            None if crashes => {
+                Observation::Failed(format!("{} still crashes {WITH_NEW_DATA}: {}", pod.name, pod.last_exit))
+            }
             _ if crashes => Observation::Failed(format!("{} still crashes: {}", pod.name, pod.last_exit)),
             _ if has_to_move(running) => Observation::Failed(format!("{} has to leave its machine", pod.name)),
             Some(observation) => observation,
             None if is_stuck_again(running) => {
-                Observation::Failed(format!("{} fails with the new data too", pod.name))
+                Observation::Failed(format!("{} fails {WITH_NEW_DATA} too", pod.name))
             }
-            None => running.observe_health(false),
+            None => match running.observe_health(false) {
+                Observation::NotYet(why) => Observation::NotYet(format!("{why} ({WITH_NEW_DATA})")),
+                observation => observation,
+            },
         };
         in_place::mention_old_data(running, &pod, &mut observation);
         observation

@@ -2,7 +2,11 @@
 
 use std::sync::Arc;
 
-use mainstay_core::{pod::PodView, snapshot::Stop};
+use mainstay_core::{
+    plan::steps::resync::ROLLBACK,
+    pod::PodView,
+    snapshot::{Plan, Stop},
+};
 use mainstay_resources::Phase;
 
 use super::{CRASHES, REFUSED_FOR, RunningRemediation, current_pod, is_stuck_again, time_in_stage};
@@ -21,8 +25,21 @@ pub(super) fn find_failing_pod(running: &RunningRemediation<'_>) -> Option<Arc<P
     current_pod(running).filter(|pod| {
         has_failed(running)
             && !pod.terminating
+            && !precedes_new_data(running)
             && ((pod.restarts >= CRASHES && !pod.ready) || is_stuck_again(running))
     })
+}
+
+/// A rollback has taken back only a block. To undo it before the next source would cost a restart for nothing.
+fn precedes_new_data(running: &RunningRemediation<'_>) -> bool {
+    let (spec, snapshot) = (&running.object.spec, running.snapshot());
+    let is_rollback = spec.action.resync.as_ref().is_some_and(|of| of.prepare.as_deref() == Some(ROLLBACK));
+    let Some(snapshot) = snapshot.filter(|_| is_rollback) else { return false };
+    let mut sources = snapshot.policy.escalation.resync.iter().flat_map(|step| &step.from);
+    let target = snapshot.targets.iter().find(|target| target.facts.slot == spec.target.slot);
+    let plan = target.and_then(|target| target.facts.plan_of(running.order.step));
+    sources.any(|source| source.prepare.as_deref() != Some(ROLLBACK))
+        && matches!(plan, Some(Plan::Ready(_) | Plan::Waits(_)))
 }
 
 /// `Done` if the pod may be evicted now, and `None` once a disruption budget has refused that for too long. The remediation

@@ -1,0 +1,115 @@
+//! New data that did not help are not tried again. That is read from the remediations and from the status of the policies, and
+//! so holds for the next process too.
+
+use mainstay_resources::{NodeRemediation, Phase, ResyncAction, policy::ResyncCause};
+
+use super::{
+    ROLLBACK, WITH_NEW_DATA,
+    cause::{Basis, Found},
+};
+use crate::{
+    plan::{
+        Step,
+        steps::{
+            Situation,
+            plan::{Obstacle, changed_at, impossible, waits},
+        },
+    },
+    pod::PodView,
+    policy::Policy,
+    signal::Server,
+    snapshot::TargetSnapshot,
+};
+
+/// Each start may help for a while. A node that works this long after a resync has got over its fault (milliseconds).
+const RECOVERED_AFTER: u64 = 30 * 60_000;
+
+/// A replica, by its policy and its present pod.
+type Replica<'a> = (&'a Policy, &'a PodView);
+
+fn list_resyncs<'a>(situation: &Situation<'a>, (policy, pod): Replica<'_>) -> Vec<&'a NodeRemediation> {
+    let is_its = |entry: &&NodeRemediation| {
+        entry.serves(&policy.id)
+            && entry.spec.target.pod == pod.name
+            && Step::of(&entry.spec.action) == Step::Resync
+    };
+    situation.journal.iter().map(AsRef::as_ref).filter(is_its).collect()
+}
+
+/// Not one whose download has failed, or that was refused.
+fn has_failed_with_its_data(entry: &NodeRemediation) -> bool {
+    entry.phase() == Phase::Failed && entry.status.as_ref().is_some_and(|of| of.message.contains(WITH_NEW_DATA))
+}
+
+/// A rollback keeps the data, so new ones may still help.
+fn brings_new_data(action: &ResyncAction) -> bool {
+    action.prepare.as_deref() != Some(ROLLBACK)
+}
+
+fn has_recovered_since(situation: &Situation<'_>, (policy, pod): Replica<'_>, entry: &NodeRemediation) -> bool {
+    let worked_at = situation.fleet.find_record(policy, pod).and_then(|record| record.worked_at.as_ref());
+    let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
+    worked_at > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
+}
+
+/// The resyncs of the target's replica that its fault has outlasted.
+pub(super) fn list<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a ResyncAction> {
+    let own = (&*situation.snapshot.policy, &*target.pod);
+    let was_in_vain = |entry: &&NodeRemediation| {
+        (has_failed_with_its_data(entry) || entry.phase() == Phase::Succeeded)
+            && !has_recovered_since(situation, own, entry)
+    };
+    let entries = list_resyncs(situation, own).into_iter().filter(was_in_vain);
+    entries.filter_map(|entry| entry.spec.action.resync.as_ref()).collect()
+}
+
+pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
+    // A node that reports damage shows itself what is wrong, and one copy may be as damaged as its own.
+    if found.lacks_data || matches!((found.cause, found.basis), (ResyncCause::DataCorrupt, Basis::Own)) {
+        return Ok(());
+    }
+    check_partners(situation, target)?;
+    if !found.is_trial() {
+        return Ok(());
+    }
+    if list(situation, target).into_iter().any(brings_new_data) {
+        return impossible("new data have not helped it: check its release, its settings and its peers");
+    }
+    check_siblings(situation, target, found)
+}
+
+/// Two pods that work together fail together, whichever is at fault.
+fn check_partners(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
+    let own = (&*situation.snapshot.policy, &*target.pod);
+    for partner in situation.fleet.list_partners(own.0, &target.facts.uid) {
+        let name = &partner.1.name;
+        for entry in list_resyncs(situation, partner) {
+            if matches!(entry.phase(), Phase::Acting | Phase::Verifying) {
+                return waits(format!("the data of its partner {name} are being replaced"));
+            }
+            if has_failed_with_its_data(entry)
+                && entry.spec.action.resync.as_ref().is_some_and(brings_new_data)
+                && ![own, partner].into_iter().any(|replica| has_recovered_since(situation, replica, entry))
+            {
+                return impossible(format!("new data have not helped its partner {name}: read the logs of both"));
+            }
+        }
+    }
+    Ok(())
+}
+
+fn check_siblings(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
+    let was_in_vain = |sibling: &&TargetSnapshot| {
+        let last = situation.last_taken(sibling, Step::Resync).map(|(_, entry)| entry);
+        let action =
+            last.filter(|entry| entry.phase() == Phase::Failed).and_then(|of| of.spec.action.resync.as_ref());
+        sibling.facts.slot != target.facts.slot
+            && sibling.facts.never_healthy
+            && action.is_some_and(|action| {
+                action.trial == Some(true) && (brings_new_data(action) || found.cause == ResyncCause::Stalled)
+            })
+    };
+    situation.snapshot.targets.iter().find(was_in_vain).map_or(Ok(()), |sibling| {
+        impossible(format!("new data have not helped {}: check what both share", sibling.facts.pod))
+    })
+}
