@@ -242,6 +242,11 @@ impl Outage {
         if self.is_paged() && is_no_new_cause {
             self.current_since = case.now.mono;
         }
+        // A start looks like a stall until its log has been read.
+        let shows_progress = matches!(case.target.facts.start, crate::snapshot::Start::Progresses(_));
+        if shows_progress && self.diagnosis.depth() == 1 && !self.is_paged() {
+            self.diagnosis = diagnosis.clone();
+        }
         self.note_diagnosis(diagnosis, case.now.mono);
         self.progresses = !self.keeps_crashing() && self.makes_progress(case);
         let is_in_services = pod.ready && !pod.terminating && case.target.live.pod.place() != Place::Out;

@@ -15,8 +15,7 @@ fn assert_left_alone_and_paged(report: &Report) {
 
 #[test]
 fn start_that_shows_only_in_the_log_is_left_alone_also_by_the_next_process() {
-    for (causes, process) in [("Starting", ""), ("Starting, Stalled", "{fault: operatorDown, at: 7m, lasts: 5s}")]
-    {
+    for (causes, process) in [("Starting", ""), ("Starting", "{fault: operatorDown, at: 7m, lasts: 5s}")] {
         assert_left_alone_and_paged(&run(&format!(
             "network: {{references: 2}}, workloads: [{{name: node}}], expect: wait, causes: [{causes}], for: 14m, events: [
              {{fault: deleted}}, {{fault: stalled, at: 5s, lasts: 11m, log: 'INF Replaying blocks'}}, {process}]"
