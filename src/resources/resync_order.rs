@@ -186,7 +186,9 @@ impl ResyncReport {
     /// Why an order with this method would be refused, whatever room the volume has.
     pub fn find_refusal(&self, method: &str) -> Option<String> {
         if let Some(evidence) = &self.signs {
-            return Some(format!("{evidence} shows that this node signs: repair it yourself"));
+            return Some(format!(
+                "{evidence} shows that this node signs: repair it yourself, and keep its signing state"
+            ));
         }
         if let Some(doubt) = &self.doubt {
             return Some(format!("it is unknown whether this node signs or is an archive: {doubt}"));

@@ -152,7 +152,7 @@ impl Fleet {
             None if has_answered || policy.without_keys => return None,
             None => "Mainstay has never had an answer from it",
         };
-        Some(format!("it is unknown whether it signs ({why}): repair it yourself"))
+        Some(format!("it is unknown whether it signs ({why}): repair it yourself, and keep any signing state"))
     }
 }
 

@@ -1,5 +1,5 @@
 name: Besu
-readFrom: hyperledger/besu 0197f9f
+readFrom: hyperledger/besu 26.2.0
 kind: Execution
 programs: [besu]
 port: 8545

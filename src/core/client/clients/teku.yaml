@@ -1,5 +1,5 @@
 name: Teku
-readFrom: Consensys/teku 04dbf2c
+readFrom: Consensys/teku 26.8.0
 kind: Beacon
 programs: [teku]
 port: 5051

@@ -28,7 +28,7 @@ pub(crate) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {
     }
     Blocked::because(
         "no pod of the policy has answered since Mainstay began to watch it: check the port, that the node listens on the \
-         pod's address, and NetworkPolicies; if the node hangs, delete the pod yourself",
+         pod's address, and NetworkPolicies; if the node hangs, delete the pod yourself, and keep any signing state",
     )
 }
 
@@ -54,7 +54,7 @@ pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
     }
     Blocked::because(
         "the node has not answered since it started, and may download, migrate or replay data: delete the pod yourself if \
-         its log shows that it is stuck",
+         its log shows that it is stuck, and keep any signing state",
     )
 }
 
