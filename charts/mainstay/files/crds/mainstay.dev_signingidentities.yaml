@@ -119,7 +119,7 @@ spec:
                 - ChainNeedsUs
                 type: string
               carried:
-                description: Signing state that is handed over with the key (Solana's tower and vote history).
+                description: Signing state that is handed over with the key (Solana's tower and vote history, or Ethereum's watermarks).
                 properties:
                   epoch:
                     description: The term that ended. The state is valid only for the next one.
