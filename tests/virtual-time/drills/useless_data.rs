@@ -46,3 +46,16 @@ fn data_return_if_a_wrong_app_hash_was_a_defect_of_the_client() {
     let report = run_lone_node(&format!("{{{crashes}, endedBy: [restore]}}"), 10);
     assert_eq!((report.outcome, report.pages.len()), (Outcome::Repaired, 0), "{report:#?}");
 }
+
+#[test]
+fn siblings_with_the_same_damage_keep_their_data_if_new_ones_did_not_help_the_first() {
+    for (ended_by, resyncs) in [("configuration", 1), ("restore", 3)] {
+        let report = run(&format!(
+            "network: {{references: 2}}, expect: alert, causes: [DataCorrupt], for: 8m,
+             workloads: [{{name: node, pods: 4, policy: {{remediation: {{resync: {{from: [{{prepare: reset}}]}}, page: {{}}}}}}}}],
+             events: [{{fault: {{crashLoop: {{message: 'Corruption: block checksum mismatch'}}}},
+                       targets: [node-0, node-1, node-2], endedBy: [{ended_by}]}}]"
+        ));
+        assert_eq!(count_resyncs(&report), resyncs, "{report:#?}");
+    }
+}

@@ -63,6 +63,29 @@ pub(super) fn list<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Ve
     entries.filter_map(|entry| entry.spec.action.resync.as_ref()).collect()
 }
 
+/// The pod of a sibling that new data of this kind have left as it was, and that has failed together with the target.
+pub(super) fn find_sibling<'a>(
+    situation: &Situation<'a>,
+    target: &TargetSnapshot,
+    is_of_the_kind: impl Fn(&ResyncAction) -> bool,
+) -> Option<&'a str> {
+    let policy = &*situation.snapshot.policy;
+    let worked_at = situation.fleet.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
+    let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
+    let was_in_vain = |entry: &&NodeRemediation| {
+        let action = entry.spec.action.resync.as_ref();
+        // A fault that came later may be another one.
+        has_failed_with_its_data(entry)
+            && action.is_some_and(|action| brings_new_data(action) && is_of_the_kind(action))
+            && worked_at < changed_at(entry)
+    };
+    let mut siblings = situation.snapshot.targets.iter().filter(|of| of.facts.slot != target.facts.slot);
+    let sibling = siblings.find(|sibling| {
+        sibling.facts.never_healthy && list_resyncs(situation, (policy, &sibling.pod)).iter().any(was_in_vain)
+    });
+    sibling.map(|sibling| sibling.facts.pod.as_str())
+}
+
 pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
     // A node that reports damage shows itself what is wrong, and one copy may be as damaged as its own.
     if found.lacks_data || matches!((found.cause, found.basis), (ResyncCause::DataCorrupt, Basis::Own)) {

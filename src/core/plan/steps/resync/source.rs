@@ -65,11 +65,16 @@ pub(super) fn choose(
     let mut reasons = Vec::new();
     for source in sources {
         let name = source.prepare.as_deref().unwrap_or("snapshot");
+        let in_vain_for_sibling = in_vain::find_sibling(situation, target, |action| takes_from(action, source));
         let chosen = match &source.snapshot {
             _ if was_used(source) => impossible(format!("it was used less than {} ago", step.cooldown)),
             _ if in_vain.iter().any(|action| takes_from(action, source)) => {
                 impossible("it has not helped, and the node has not recovered since")
             }
+            _ if in_vain_for_sibling.is_some() => impossible(format!(
+                "its data have not helped {}: check what both share",
+                in_vain_for_sibling.unwrap_or_default()
+            )),
             Some(source) => plan_swap(situation, step, source, target, found).map(|swap| (None, Some(swap))),
             None => check_in_place(situation, step, name, target, found).map(|()| (source.prepare.clone(), None)),
         };
