@@ -3,7 +3,12 @@
 //! No list has every setting that keeps some. So each one that speaks of history, or of what is stored, is a doubt, unless a
 //! file in `clients/` says that its value keeps no more than a new node has.
 
-use super::{Client, ContainerSetup, Names, Setting, Settings, collect_names, has_any_word, list_clients, slug};
+use serde_json::Value;
+
+use super::{
+    Client, ContainerSetup, Names, Setting, Settings, collect_names, has_any_word, items, list_clients,
+    list_command, slug, text,
+};
 
 static SWITCHES: Names = Names::new(|| collect_names(|client| &client.archive_switches));
 
@@ -11,8 +16,11 @@ static SWITCHES: Names = Names::new(|| collect_names(|client| &client.archive_sw
 
 /// What makes a setting one about history.
 #[rustfmt::skip]
-const HISTORY: [&str; 11] =
-    ["archiv", "histor", "retain", "retention", "keep", "index", "prun", "gcmode", "preimage", "safedb", "ledger-size"];
+const HISTORY: [&str; 13] = [
+    "archiv", "histor", "retain", "retention", "keep", "index", "prun", "gcmode", "preimage", "safedb", "ledger-size",
+    // AvalancheGo has its pruning there.
+    "chain-config-dir", "chain-config-content",
+];
 /// Most clients name what they store, or that they store it, and not for how long.
 #[rustfmt::skip]
 const STORING: [&str; 31] = [
@@ -79,9 +87,12 @@ impl Setting {
     }
 
     fn speaks_of_history(&self) -> bool {
+        // A variable begins with its program, whose name says nothing: `PATHFINDER_` is no path.
+        let mut programs = list_clients().iter().flat_map(|client| &client.programs);
+        let own_name = programs.find_map(|program| self.name.strip_prefix(program.as_str())?.strip_prefix('-'));
         let by_name = has_any_part(&self.name, &HISTORY)
             || (has_any_part(&self.name, &STORING)
-                && !has_any_part(&self.name, &NOT_HOW_MUCH)
+                && !has_any_part(own_name.unwrap_or(&self.name), &NOT_HOW_MUCH)
                 && !self.value.starts_with(['/', '.', '~']));
         // A path or a host may have any name.
         let by_value = !self.value.contains(['/', ':', '.', ' '])
@@ -121,6 +132,20 @@ pub(super) fn describe_doubts<'a>(settings: impl Iterator<Item = &'a Setting>) -
     let more = names.split_off(names.len().min(MOST_NAMED)).len();
     names.extend((more > 0).then(|| format!("{more} more")));
     (!names.is_empty()).then(|| names.join(" and "))
+}
+
+/// Names a container whose script may write an archive's setting into a file, which need not be on the data's volume.
+pub(super) fn find_editing_script(pod_spec: &Value) -> Option<String> {
+    let is_edit = |command: &str| {
+        let words = slug(command);
+        has_any_word(&words, &["sed", "awk", "yq", "jq", "dasel", "set"])
+            && has_any_part(&words, &HISTORY)
+            && has_any_word(&words, &["nothing", "archive"])
+    };
+    let mut containers = ["containers", "initContainers"].into_iter().flat_map(|list| items(&pod_spec[list]));
+    let edits =
+        |container: &&Value| list_command(container).flat_map(|part| part.split(['\n', ';', '&'])).any(is_edit);
+    Some(format!("the script of container {}", text(&containers.find(edits)?["name"])))
 }
 
 impl Settings {

@@ -58,7 +58,8 @@ impl PodSetup {
         Self {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
-            history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all)),
+            history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all))
+                .or_else(|| history::find_editing_script(pod_spec)),
             unread: unread.collect(),
             sequencer: sequencer::SequencerSetup::read(&containers),
             is_cosigner: containers

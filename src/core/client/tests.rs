@@ -109,6 +109,13 @@ fn setting_about_history_is_a_doubt_unless_its_value_is_known() {
         ("gaiad start --min-retain-blocks=0", "flag min-retain-blocks"),
         ("geth --history.transactions=$LIMIT", "flag history-transactions"),
         ("bitcoind -txindex=1", "flag txindex"),
+        ("avalanchego --chain-config-content=eyJDIjp7fX0=", "flag chain-config-content"),
+        ("PATHFINDER_STORAGE_STATE_TRIES=10000 pathfinder", "variable PATHFINDER_STORAGE_STATE_TRIES"),
+        (
+            "sed -i 's/^pruning = .*/pruning = \"nothing\"/' app.toml && exec gaiad start",
+            "script of container node",
+        ),
+        ("gaiad config set app pruning nothing && gaiad start", "script of container node"),
         ("own --disable-pruning", "flag disable-pruning"),
         ("own --no-index=false", "flag no-index"),
         ("NODE_TYPE=Archive own", "variable NODE_TYPE"),
@@ -139,6 +146,7 @@ fn ordinary_pruned_node_is_no_doubt() {
         "RUST_BACKTRACE=1 polkadot --state-pruning=256 --enable-offchain-indexing=false",
         "nitro --persistent.chain=arb1 --execution.caching.archive=false --http.keepalive=1m",
         "bitcoind -prune=550 -txindex=0",
+        "set -e; gaiad config set app pruning everything; gaiad start",
     ] {
         assert_eq!(find_history(script), None, "{script}");
     }
