@@ -20,6 +20,9 @@ impl Component<'_> {
         let rpc =
             self.endpoint.as_ref().filter(|of| self.guess.software == Software::CometBft && !of.is_metrics)?;
         let container = self.container;
+        if container.settings.find(&["api-enable"]).is_some_and(|enable| enable.value == "false") {
+            return None;
+        }
         let setting = container.settings.find(&["api-address"]).and_then(Setting::port);
         let number = setting.unwrap_or(USUAL_REST_PORT);
         let is_named = |port: &&Port| {
@@ -30,7 +33,7 @@ impl Component<'_> {
         let declared = container.ports.iter().find(|port| port.1 == number).or_else(by_name);
         let port = declared.cloned().unwrap_or((None, number));
         (!container.is_private(&port) && self.workload.name_port(&port) != rpc.port.value)
-            .then_some((port, declared.is_some()))
+            .then_some((port, declared.is_some() || setting.is_some()))
     }
 
     /// A declared port counts without an answer: a node serves it late, and a silent one harms no poll.

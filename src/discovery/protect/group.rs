@@ -50,11 +50,16 @@ pub(super) fn find_network<'a>(
     let family = if validator.software == Software::CometBft { "CometBFT" } else { "EthereumConsensus" };
     let (namespace, named) =
         (validator.namespace, named.or_else(|| find_policy(validator)?["spec"]["network"].as_str()));
+    // A validator client does not say its chain in an answer.
+    let public_chain = |name: &str| crate::chains::resolve(mainstay_resources::Family::EthereumConsensus, name);
+    let settings = validator.read_setup(validator.container()).settings;
+    let configured = settings.find(&["network"]).and_then(|setting| public_chain(&setting.value));
     let fits = |network: &&Value| {
         let spec = &network["spec"];
         spec["family"] == family
             && items(&spec["allowedNamespaces"]).contains(&json!(namespace))
             && keys.chain_id.as_ref().is_none_or(|id| spec["chainId"] == *id)
+            && public_chain(text(&spec["chainId"])).zip(configured.as_ref()).is_none_or(|(its, own)| its == *own)
             && named.is_none_or(|name| network["metadata"]["name"] == name)
     };
     match validator.list("Network").filter(fits).collect::<Vec<_>>()[..] {

@@ -348,6 +348,15 @@ fn run_lodestar(flags: &str) -> Vec<Value> {
 }
 
 #[tokio::test]
+async fn client_gets_no_network_of_another_chain() {
+    let mut objects = run_lodestar("--network=hoodi");
+    objects[0]["spec"]["chainId"] = json!("mainnet");
+    protect_keys(&objects, &"a".repeat(96), "").await.assert_complains(1, "no Network");
+    objects[0]["spec"]["chainId"] = json!("hoodi");
+    protect_keys(&objects, &"a".repeat(96), "").await.assert_prints(0, "FailoverGroup");
+}
+
+#[tokio::test]
 async fn fee_recipients_of_lodestar_are_kept_or_asked_for() {
     const CONFIRM: &str = "--confirm no-stored-proposer-settings";
     for (flags, statement, code, said) in [

@@ -43,6 +43,8 @@ async fn port_is_written_if_it_is_declared_or_serves_the_chain() {
         (vec![rpc], "--api.address=tcp://0.0.0.0:1417", false, Some((1417, "hub-1")), json!(1417)),
         (vec![rpc, ("web", 1317)], "", false, None, json!("web")),
         (vec![rpc, ("rest", 10317)], "", true, Some((10317, "hub-1")), json!("rest")),
+        (vec![rpc], "--api.address=tcp://0.0.0.0:1417", false, None, json!(1417)),
+        (vec![rpc, ("web", 1317)], "--api.enable=false", false, None, Value::Null),
         (vec![rpc], "", false, None, Value::Null),
         (vec![rpc], "", false, Some((1317, "other-1")), Value::Null),
         (vec![rpc], "", true, usual, Value::Null),
