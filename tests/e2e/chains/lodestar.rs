@@ -38,7 +38,7 @@ fn lodestar(node: &Path, args: &str, dir: &Path) -> Process {
 }
 
 /// Whether an entry of an exported history is a signature, and no imported watermark.
-fn is_signed(entry: &&Value) -> bool {
+fn is_signed(entry: &Value) -> bool {
     entry["signing_root"].as_str().is_some_and(|root| !root.trim_start_matches(['0', 'x']).is_empty())
 }
 

@@ -182,7 +182,7 @@ async fn term_is_not_sealed_without_proof_of_removal() {
                 let answer_with = |answer| drop(locked(&pod.client).instead.insert("delete", answer));
                 match what {
                     "no history" => {
-                        answer_with((200, json!({"data": [{"status": "deleted"}], "slashing_protection": "{}"})))
+                        answer_with((200, json!({"data": [{"status": "deleted"}], "slashing_protection": "{}"})));
                     }
                     "an error" => answer_with((500, json!({"message": "no"}))),
                     "no token" => fs::write(&pod.options.token, "another").unwrap(),

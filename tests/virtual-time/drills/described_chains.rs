@@ -1,6 +1,6 @@
 //! Chains that a file describes, and those whose blocks come at random or on demand.
 
-use mainstay_demo::drill::Outcome;
+use mainstay_demo::drill::{Outcome, Promise};
 
 use super::{number, run_keeping_the_promises as run, times_of};
 
@@ -41,10 +41,13 @@ fn node_that_answers_that_it_starts_is_left_alone_and_paged_as_starting() {
 
 #[test]
 fn hung_node_is_repaired_without_any_new_block() {
-    for (client, pods) in [("bitcoin", 1), ("avalanchego", 3)] {
-        let report = run(&format!("network: {{client: {{name: {client}}}}}, workloads: [{{name: nodes, pods: {pods}}}], expect: wait, for: 20m,
+    // With blocks on demand, a halt looks like a chain without transactions, and is not paged.
+    for (client, pods, broken) in [("bitcoin", 1, &[][..]), ("avalanchego", 3, &[Promise::NeverSilent])] {
+        let report = super::run(&format!("network: {{client: {{name: {client}}}}}, workloads: [{{name: nodes, pods: {pods}}}], expect: wait, for: 20m,
 events: [{{fault: chainHalt}}, {{fault: hung, at: 5m, endedBy: [restart]}}], within: {{restart: 500s}}"));
         assert_eq!((report.restarts, report.pages.len()), (1, 0), "{report:#?}");
+        let promises: Vec<_> = report.broken_promises.iter().map(|broken| broken.promise).collect();
+        assert!(promises == broken && report.missed_goals.is_empty(), "{report:#?}");
     }
 }
 

@@ -213,3 +213,10 @@ fn halt_of_a_chain_with_blocks_on_demand_needs_a_page_too() {
         watched: false}], events: [{fault: chainHalt}], expect: alert, causes: [ChainHalted], for: 12m");
     assert_eq!(broken_promises(&report), [Promise::NeverSilent], "{report:#?}");
 }
+
+#[test]
+fn restart_in_vain_is_no_waiting() {
+    let report = run("network: {references: 2}, workloads: [{name: node}], events: [{fault: stalled, lasts: 5m}],
+        expect: wait, causes: [Stalled], for: 7m");
+    assert_eq!((report.outcome, report.restarts, report.failed), (Outcome::Waited, 1, true), "{report:#?}");
+}

@@ -41,14 +41,12 @@ impl Fleet {
     fn has_evidence(&self) -> bool {
         (self.has_heads() && self.has_healthy_pod()) || self.references > 0
     }
+}
 
-    /// A fault that a restart ends. `is_plain`: Mainstay can know that a restart is safe.
-    fn with_repair(&self, mut event: Value, is_plain: bool) -> Incident {
-        // The presets' budgets and storm limit allow that many restarts in a row.
-        let is_within_budget = self.faulty <= if self.serves_clients() { 2 } else { 1 };
-        event["endedBy"] = json!(["restart"]);
-        (event, if is_plain && is_within_budget { "repair" } else { "alert" })
-    }
+/// A fault that a restart ends. `is_plain`: Mainstay can know that a restart is safe.
+fn with_repair(mut event: Value, is_plain: bool) -> Incident {
+    event["endedBy"] = json!(["restart"]);
+    (event, if is_plain { "repair" } else { "alert" })
 }
 
 pub fn pick<T: Clone>(random: &mut Rng, choices: &[T]) -> T {
@@ -61,15 +59,12 @@ fn minutes(random: &mut Rng) -> String {
 
 fn fault_of_any_pod(random: &mut Rng, fleet: &Fleet) -> Incident {
     match random.u32(..12) {
-        0..3 => fleet.with_repair(json!({"fault": "hung"}), fleet.pods == 1 || fleet.has_evidence()),
-        3 => fleet.with_repair(json!({"fault": "closed"}), fleet.has_evidence()),
+        0..3 => with_repair(json!({"fault": "hung"}), fleet.pods == 1 || fleet.has_evidence()),
+        3 => with_repair(json!({"fault": "closed"}), fleet.has_evidence()),
         4 => {
             let errors = pick(random, &[json!({"http": 500}), json!({"http": 503}), json!({"rpc": -32603})]);
             // A validator whose RPC fails may still sign.
-            fleet.with_repair(
-                json!({"fault": {"errors": errors}}),
-                fleet.has_healthy_pod() && fleet.serves_clients(),
-            )
+            with_repair(json!({"fault": {"errors": errors}}), fleet.has_healthy_pod() && fleet.serves_clients())
         }
         5 => (json!({"fault": pick(random, &["hung", "errors"]), "endedBy": ["patch"]}), "alert"),
         6 => {
@@ -99,21 +94,20 @@ fn fault_of_a_head(random: &mut Rng, fleet: &Fleet) -> Incident {
             let fault = pick(random, &["stalled", "forked", "hung", "errors"]);
             (json!({"fault": fault, "targets": ["reference-0"], "lasts": "6m"}), "wait")
         }
-        _ => fleet.with_repair(json!({"fault": "stalled"}), is_stall),
+        _ => with_repair(json!({"fault": "stalled"}), is_stall),
     }
 }
 
 fn fault_under_requests(random: &mut Rng, fleet: &Fleet) -> Incident {
     match random.u32(..4) {
-        0 => fleet
-            .with_repair(json!({"fault": {"slow": {"latency": "4s"}}}), fleet.pods == 1 || fleet.has_evidence()),
+        0 => with_repair(json!({"fault": {"slow": {"latency": "4s"}}}), fleet.pods == 1 || fleet.has_evidence()),
         1 => {
             let fault = json!({"overload": {"load": random.u16(150..300)}});
             (json!({"fault": fault, "targets": ["nodes"], "lasts": minutes(random)}), "wait")
         }
         _ => {
             let event = json!({"fault": pick(random, &["hung", "errors"]), "requests": random.u8(60..95)});
-            fleet.with_repair(event, fleet.has_healthy_pod())
+            with_repair(event, fleet.has_healthy_pod())
         }
     }
 }
@@ -125,7 +119,7 @@ fn fault_of_duties(fleet: &Fleet) -> Option<Incident> {
         ("CometBFT", "Relayer") => ("backlog", fleet.has_evidence() && (fleet.pods == 1 || fleet.pods > 2)),
         _ => return None,
     };
-    Some(fleet.with_repair(json!({"fault": fault, "targets": ["nodes-0"]}), is_plain))
+    Some(with_repair(json!({"fault": fault, "targets": ["nodes-0"]}), is_plain))
 }
 
 fn random_control_plane_fault(random: &mut Rng) -> Value {

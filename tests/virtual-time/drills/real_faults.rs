@@ -59,7 +59,7 @@ fn check_first_pages(files: &[&str], least_right: usize) {
         let is_right = list_texts(&fault["causes"]).contains(&page.cause.as_deref().unwrap());
         let is_quoted = has_telling_line(fault, &report);
         right += usize::from(is_right);
-        untrue += usize::from(page.fault.is_some());
+        untrue += usize::from(page.fault.is_some() && !page.guess);
         quoted += usize::from(is_quoted);
         if !is_right || !is_quoted {
             let quote = first_chars(page.text.split_once("\nLog of ").unwrap_or_default().1, 700);

@@ -58,9 +58,9 @@ impl Validator {
         self.height += 1;
         self.poll(answers);
         let voted: Vec<_> = (0..100).filter(|of| !is_absent(*of, self.height)).map(|of| of.to_string()).collect();
-        let votes =
+        let commit =
             Votes { height: self.height, time: self.now.0.cast_signed(), absent: 100 - voted.len(), voted };
-        self.fleet.file_commit(&self.key, &votes, self.now);
+        self.fleet.file_commit(&self.key, &commit, self.now);
         self.fleet.policies[&self.key].targets["a"].state.health().kind
     }
 

@@ -363,7 +363,9 @@ impl<'a> Referee<'a> {
     pub fn finish(mut self, fleet: &Fleet<'_>, now: u64) -> Report {
         let has_recovered = self.last_outage != Some(now);
         self.report.outcome = self.outcome(fleet, has_recovered);
-        self.report.is_expected = self.report.outcome.fulfils(self.drill.expect, self.drill.may_repair);
+        let has_not_waited = self.drill.expect == Expectation::Wait && self.report.restarts > 0;
+        self.report.is_expected =
+            self.report.outcome.fulfils(self.drill.expect, self.drill.may_repair) && !has_not_waited;
         let is_repairable = self.drill.events.iter().any(Event::is_ended_by_restart);
         if self.drill.expect == Expectation::Repair && is_repairable && self.report.outcome != Outcome::Repaired {
             let how = "a restart ends a fault, and the fleet was not repaired".into();

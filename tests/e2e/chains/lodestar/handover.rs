@@ -30,7 +30,7 @@ fn attestations(pod: &Pod) -> Vec<[u64; 2]> {
         .as_array()
         .unwrap()
         .iter()
-        .filter(is_signed)
+        .filter(|entry| is_signed(entry))
         .map(epochs)
         .collect();
     all.sort_unstable();

@@ -159,7 +159,8 @@ struct Signatures {
 impl Signatures {
     fn add(&mut self, key: &str, member: &str, history: &str) {
         let history: Value = serde_json::from_str(history).unwrap();
-        let all = |list: &str| history["data"][0][list].as_array().unwrap().iter().filter(is_signed);
+        let all =
+            |list: &str| history["data"][0][list].as_array().unwrap().iter().filter(|entry| is_signed(entry));
         let number = |entry: &Value, field: &str| entry[field].as_str().unwrap().parse::<u64>().unwrap();
         let vote = |entry| (number(entry, "target_epoch"), number(entry, "source_epoch"), member.to_owned());
         self.attestations.entry(key.into()).or_default().extend(all("signed_attestations").map(vote));
