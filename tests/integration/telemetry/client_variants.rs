@@ -299,7 +299,7 @@ async fn status_of_named_validators_is_read() {
     let entry = |index: &str, status: &str, slashed: bool| json!({"index": index, "status": status, "validator": {"pubkey": "0xaa", "slashed": slashed}});
     let list = json!({"data": [entry("1", "active_ongoing", false), entry("2", "withdrawal_done", true)]});
     let server = node(BEACON, [("/eth/v1/beacon/states/head/validators?id=1", 200, list)]).await;
-    for (ids, expected) in [("'1'", ["1", "0"]), ("'1', '2'", ["0", "1"]), ("'1', '3'", ["0", "0"])] {
+    for (ids, expected) in [("'1'", ["1", "0"]), ("'1', '2'", ["1", "1"]), ("'1', '3'", ["1", "0"])] {
         let poll = polled(&format!("consensus: {{port: 1}}, validators: [{ids}]"), &server, "mainnet").await;
         assert_eq!([shown(&poll, "signing"), shown(&poll, "tombstoned")], expected, "{ids}");
     }

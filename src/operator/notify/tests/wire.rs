@@ -22,7 +22,7 @@ fn webhook_body_has_the_documented_format() {
         "version": 1, "sender": "mainstay", "dedupeKey": "k", "severity": "page", "state": "firing",
         "title": "val-0 makes no blocks", "text": "head has been 81204 for 60 s", "labels": {"target": "val-0"},
         "startsAt": "2026-01-02T03:04:05Z", "endsAt": null, "link": null, "cause": null,
-        "incident": null, "guess": false, "canWait": false,
+        "incident": null, "guess": false, "canWait": false, "otherPolicies": [],
     });
     assert_eq!(wire::webhook(&post(&page("k"), FIRING), &at(now)), expected);
     expected["state"] = json!("resolved");
