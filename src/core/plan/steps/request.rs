@@ -5,9 +5,9 @@ use mainstay_resources::{Duration, RequestAction, reported::RemediationReason};
 use super::{Class, StepLimits, StepSpec, Timing, Verification};
 use crate::{
     health::Finding,
-    plan::{Guard, ledger},
+    plan::{Guard, guards::start, ledger},
     signal::Signal,
-    snapshot::{Blocked, TargetSnapshot},
+    snapshot::{Blocked, Start, TargetSnapshot},
 };
 
 pub(super) const BASE: StepSpec = StepSpec {
@@ -22,10 +22,15 @@ pub(super) const BASE: StepSpec = StepSpec {
         ];
         EXEMPT
     },
-    checks: &[(Guard::MaxConcurrent, |facts| {
-        ledger::slot_is_locked(&facts.locks_of_others(), facts.policy, &facts.target.slot)
-            .and_then(Blocked::because)
-    })],
+    checks: &[
+        (Guard::Starting, |facts| {
+            start::node_starts(facts).filter(|_| !matches!(facts.target.start, Start::Progresses(_)))
+        }),
+        (Guard::MaxConcurrent, |facts| {
+            ledger::slot_is_locked(&facts.locks_of_others(), facts.policy, &facts.target.slot)
+                .and_then(Blocked::because)
+        }),
+    ],
     verification: Verification::Effect {
         success: RemediationReason::Healthy,
         message: |pod| format!("{pod} is healthy and works again"),

@@ -40,3 +40,10 @@ fn manual_request_restarts_a_node_that_has_not_answered() {
         silent(start).by_hand().is_restarted();
     }
 }
+
+#[test]
+fn progress_in_the_log_blocks_a_restart_and_no_request() {
+    let given = facts().with(|given| given.target.start = Start::Progresses(ago(0)));
+    let is_blocked = |step| given.holding(step).contains(&Guard::Starting);
+    assert_eq!([Step::Restart, Step::DialPeers].map(is_blocked), [true, false]);
+}

@@ -49,6 +49,8 @@ static INCIDENTAL: LazyLock<Regex> = LazyLock::new(|| {
 pub struct LoggedProgress {
     /// A hash of the last line about the work.
     position: u64,
+    /// A hash of all lines that were read.
+    whole: u64,
     /// Without another line, the work counts as stuck from then on.
     pub until: Mono,
 }
@@ -73,18 +75,24 @@ impl Log {
         // A program that takes the same few steps again and again comes back to a line that it has printed.
         let mut earlier = lines.map(locate).skip_while(|earlier| *earlier == position);
         let is_circling = earlier.any(|earlier| earlier == position);
+        // Another line of a log that stands may become the last one, when a healthy sibling no longer prints the like.
+        let whole = hash(self.entries.iter().map(|entry| &entry.text).collect::<Vec<_>>());
         let until = match before {
-            Some(before) if before.position == position || is_circling => before.until,
+            Some(before) if before.position == position || before.whole == whole || is_circling => before.until,
             Some(_) => now.plus(LONGEST_SILENCE),
             None => now.plus(FIRST_SIGHT),
         };
-        Some(LoggedProgress { position, until })
+        Some(LoggedProgress { position, whole, until })
     }
 }
 
 fn locate(entry: &Entry) -> u64 {
+    hash(INCIDENTAL.replace_all(&entry.text, ""))
+}
+
+fn hash(text: impl Hash) -> u64 {
     let mut hasher = DefaultHasher::new();
-    INCIDENTAL.replace_all(&entry.text, "").hash(&mut hasher);
+    text.hash(&mut hasher);
     hasher.finish()
 }
 
@@ -113,6 +121,17 @@ mod tests {
         ] {
             assert!(gets_on(line, ""), "{line}");
         }
+    }
+
+    #[test]
+    fn log_that_stands_is_none_whatever_a_healthy_node_prints_meanwhile() {
+        let read = |of_healthy_node: &str, before, now| {
+            let usual = UsualLines::read(of_healthy_node);
+            let log = Log::read("INFO Loading the state\nINFO Indexing blocks count=7", false, &usual);
+            log.find_progress(&usual, before, Mono(now))
+        };
+        let first = read("INFO Indexing blocks count=9", None, 0);
+        assert_eq!(read("INFO Imported a block", first, 120_000).unwrap().until, Mono(FIRST_SIGHT));
     }
 
     #[test]
