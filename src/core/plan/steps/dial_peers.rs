@@ -63,9 +63,10 @@ fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Opt
     found.map(|finding| finding.evidence.clone())
 }
 
-/// A node also stands with a full disk, without its signer and at an upgrade.
+/// A node also stands with a full disk, without its signer and at an upgrade. A start that only the log suggests may be
+/// none, and loses nothing by further peers.
 const fn may_lack_blocks(cause: Cause) -> bool {
-    matches!(cause, Cause::Stalled | Cause::Behind | Cause::Upstream | Cause::ChainHalted)
+    matches!(cause, Cause::Stalled | Cause::Behind | Cause::Upstream | Cause::ChainHalted | Cause::Starting)
 }
 
 #[cfg(test)]
