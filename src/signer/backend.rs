@@ -62,6 +62,14 @@ pub trait SigningBackend {
         false
     }
 
+    /// Whether it wants to compare its clock with that of the API server now.
+    fn wants_server_time(&self, _now: u64) -> bool {
+        false
+    }
+
+    /// `time`: in Unix milliseconds; `None` if it could not be read.
+    fn note_server_time(&mut self, _time: Option<u64>, _now: u64) {}
+
     /// Adds to the seal what the next member needs.
     fn sealed(&self, seal: Record) -> Record {
         seal
@@ -127,6 +135,12 @@ impl<T: SigningBackend> Supervised for KeyedClient<'_, T> {
     fn follow(&mut self, record: &Record) -> bool {
         self.is_fit = self.backend.follow(record, boot_time());
         self.is_fit
+    }
+
+    async fn compare_clocks(&mut self, registry: &impl Registry) {
+        if self.backend.wants_server_time(boot_time()) {
+            self.backend.note_server_time(registry.read_time().await, boot_time());
+        }
     }
 
     async fn act(&mut self, term: &mut TermState) -> Result<(), String> {

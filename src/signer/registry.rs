@@ -63,6 +63,10 @@ pub trait Registry: Sync {
     fn read(&self) -> impl Future<Output = Result<Seen, RegistryError>>;
     /// Writes a record with the version of `seen`, and returns the stored result.
     fn write(&self, seen: &Seen, record: &Record) -> impl Future<Output = Result<Seen, RegistryError>>;
+    /// The time of its clock (Unix milliseconds), if that can be read quickly.
+    fn read_time(&self) -> impl Future<Output = Option<u64>> {
+        std::future::ready(None)
+    }
 }
 
 /// The `SigningIdentity` of one key in the API server.
@@ -129,6 +133,16 @@ pub(crate) async fn read_user_name(client: &Client) -> Option<String> {
 }
 
 impl Registry for Identity {
+    async fn read_time(&self) -> Option<u64> {
+        // Every answer has the header, also a refusal.
+        let request = http::Request::get("/version").body(Vec::new().into()).ok()?;
+        let client = self.api.clone().into_client();
+        let answer =
+            tokio::time::timeout(std::time::Duration::from_secs(1), client.send(request)).await.ok()?.ok()?;
+        let date = answer.headers().get(http::header::DATE)?.as_bytes();
+        jiff::fmt::rfc2822::DateTimeParser::new().parse_timestamp(date).ok()?.as_millisecond().try_into().ok()
+    }
+
     async fn read(&self) -> Result<Seen, RegistryError> {
         // Without a resourceVersion: the newest, from a quorum. An older record would lock signing out for no reason.
         self.call(self.api.get(&self.name)).await

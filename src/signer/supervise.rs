@@ -34,6 +34,9 @@ pub(super) trait Supervised {
         true
     }
 
+    /// Follows each read of the record.
+    async fn compare_clocks(&mut self, _registry: &impl Registry) {}
+
     /// Starts, extends or ends signing, as the signing term requires. An error is a message for the log.
     async fn act(&mut self, term: &mut TermState) -> Result<(), String>;
 
@@ -147,6 +150,7 @@ async fn exchange(
     (term.launcher, term.record) = (launcher, Some(record.clone()));
     // A term that is not claimed alerts the operators, and can move to another member at once. A seal is never held back.
     let is_fit = signer.follow(record);
+    signer.compare_clocks(registry).await;
     let Some(change) = change.filter(|change| is_fit || change.sealed.is_some()) else { return Some(Ok(false)) };
     let change = if change.sealed.is_some() { signer.sealed(change) } else { change };
     Some(match unless_interrupted(signer, registry.write(&seen, &change)).await? {

@@ -28,6 +28,8 @@ struct State {
     beacon_clock: Option<BeaconClock>,
     reachable: bool,
     reads: u64,
+    /// Of its clock (Unix milliseconds).
+    time: Option<u64>,
 }
 
 impl Records {
@@ -41,6 +43,7 @@ impl Records {
             beacon_clock: None,
             reachable: true,
             reads: 0,
+            time: None,
         })))
     }
 
@@ -113,6 +116,10 @@ impl Records {
         self.state().record.clone()
     }
 
+    pub fn set_time(&self, time: u64) {
+        self.state().time = Some(time);
+    }
+
     pub fn set_reachable(&self, reachable: bool) {
         self.state().reachable = reachable;
     }
@@ -146,6 +153,10 @@ impl State {
 }
 
 impl Registry for Records {
+    async fn read_time(&self) -> Option<u64> {
+        self.state().time
+    }
+
     async fn read(&self) -> Result<Seen, RegistryError> {
         let mut state = self.state();
         state.reads += 1;

@@ -33,6 +33,10 @@ const IMPORT_FOR: u64 = 1_000;
 /// How often missing key stores are looked for (milliseconds): a mounted Secret changes without a restart.
 const SEARCH_EVERY: u64 = 2_000;
 
+/// How often the clock is compared with that of the API server, and by how much they may differ (milliseconds).
+const COMPARE_CLOCKS_EVERY: u64 = 60_000;
+const MOST_SKEW: u64 = 600_000;
+
 /// Runs the signer for a client until a signal ends it, or its signing term is sealed.
 pub async fn run(options: Options) -> Result<(), KeymanagerError> {
     let supervisor = Supervisor::new(&options)?;
@@ -61,6 +65,10 @@ pub struct Supervisor<'a> {
     imported_at: BTreeMap<String, u64>,
     imports: Imports,
     pub(super) watermarks: TermWatermarks,
+    /// Whether the last import was not even tried, for lack of a watermark.
+    lacks_watermark: bool,
+    /// When the clocks were last compared, and by how much they differed (milliseconds).
+    skew: Option<(u64, u64)>,
 }
 
 impl SigningBackend for Supervisor<'_> {
@@ -132,14 +140,27 @@ impl SigningBackend for Supervisor<'_> {
         self.leave(removal, late, now).await
     }
 
-    /// While other keys sign, nothing else shows that one does not.
+    /// While other keys sign, nothing else shows that one does not. A client that was never given its key looks like a standby.
     fn is_stuck(&self, has_key: bool) -> bool {
-        has_key && self.term_keys.len() > 1 && !self.imports.lost().is_empty()
+        has_key && (self.term_keys.len() > 1 || self.lacks_watermark) && !self.imports.lost().is_empty()
+    }
+
+    fn wants_server_time(&self, now: u64) -> bool {
+        self.skew.is_none_or(|(at, _)| now.saturating_sub(at) >= COMPARE_CLOCKS_EVERY)
+    }
+
+    fn note_server_time(&mut self, time: Option<u64>, now: u64) {
+        let known = self.skew.map_or(0, |(_, skew)| skew);
+        self.skew = Some((now, time.map_or(known, |time| time.abs_diff(unix_millis()))));
     }
 
     fn sealed(&self, seal: Record) -> Record {
         self.watermarks.add_to_seal(seal, &self.term_keys)
     }
+}
+
+fn unix_millis() -> u64 {
+    SystemTime::UNIX_EPOCH.elapsed().map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(0))
 }
 
 impl<'a> Supervisor<'a> {
@@ -170,6 +191,8 @@ impl<'a> Supervisor<'a> {
             imported_at: BTreeMap::new(),
             imports: Imports::default(),
             watermarks: TermWatermarks::default(),
+            lacks_watermark: false,
+            skew: None,
         })
     }
 
@@ -233,6 +256,7 @@ impl<'a> Supervisor<'a> {
         // The files may have been renamed since they were found.
         let keystore = read(self).or_else(|_| self.search_keystores().and_then(|()| read(self)))?;
         let watermark = self.find_watermark(key, absent_since).await?;
+        self.lacks_watermark = false;
         self.imported_at.insert(key.to_owned(), boot_time());
         let answer = self.manager.import(&keystore, watermark.as_deref()).await;
         match answer.map_err(|error| error.to_string())? {
@@ -256,7 +280,15 @@ impl<'a> Supervisor<'a> {
         let of_client = self.store(key, answer)?;
 
         let stopped = absent_since.max(self.imported_at.get(key).copied().unwrap_or(0));
-        let now = SystemTime::UNIX_EPOCH.elapsed().map_or(0, |now| u64::try_from(now.as_millis()).unwrap_or(0));
+        self.lacks_watermark = true;
+        // A watermark in the future would keep the key from signing until then, on every member.
+        if let Some((_, skew)) = self.skew.filter(|(_, skew)| *skew > MOST_SKEW) {
+            let minutes = skew / 60_000;
+            return Err(format!(
+                "the clock of this machine and that of the API server differ by {minutes} min: correct it"
+            ));
+        }
+        let now = unix_millis();
         // The former member's clock may be ahead. This margin delays nothing: the rest of the pause is longer than an epoch.
         let stopped_by = now.saturating_sub(boot_time().saturating_sub(stopped)) + self.options.silence / 3;
         let watermark = self.watermarks.begin_import(key, known, stopped_by).ok_or(

@@ -27,6 +27,7 @@ mod regions;
 mod scale;
 mod second_signer;
 mod shards;
+mod signer_clock;
 mod tenants;
 mod uninstall;
 mod unknown_record_fields;

@@ -92,15 +92,34 @@ async fn history_of_the_former_client_counts_where_it_is_higher() {
     }
 }
 
-#[tokio::test]
-async fn adopted_key_is_not_imported_without_a_seal_or_the_clock() {
-    let (pod, records) = (ClientPod::new(), Records::adopted_for(LaunchedSigner::Key, LONG_HOLD));
-    records.set_beacon_clock(None);
+async fn assert_not_imported_and_reported(records: &Records) {
+    let pod = ClientPod::new();
     records.offer_to("a", "u");
-    pod.run_signer_during(&records, async || {
+    pod.run_signer_during(records, async || {
         pod.until("the import is prepared", |client| client.calls.contains(&"delete")).await;
         records.wait_for_reads(ENOUGH_READS).await;
+        assert!(needs_a_person(&pod));
     })
     .await;
     assert!(!locked(&pod.client).calls.contains(&"import"));
+}
+
+#[tokio::test]
+async fn adopted_key_is_not_imported_without_a_seal_or_the_clock() {
+    let records = Records::adopted_for(LaunchedSigner::Key, LONG_HOLD);
+    records.set_beacon_clock(None);
+    assert_not_imported_and_reported(&records).await;
+}
+
+#[tokio::test]
+async fn key_is_not_imported_by_a_clock_that_is_an_hour_ahead() {
+    let records = Records::adopted_for(LaunchedSigner::Key, LONG_HOLD);
+    records.set_time(jiff::Timestamp::now().as_millisecond().unsigned_abs() - 3_600_000);
+    assert_not_imported_and_reported(&records).await;
+}
+
+fn needs_a_person(pod: &ClientPod) -> bool {
+    let mut page = String::new();
+    prometheus_client::encoding::text::encode(&mut page, &pod.counts.registry()).unwrap();
+    page.contains("mainstay_gate_latched 1")
 }
