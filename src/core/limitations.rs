@@ -49,6 +49,8 @@ pub struct Cluster<'a> {
     pub any_answered: bool,
     /// As `Fleet::count_nodes` counts them.
     pub nodes: usize,
+    /// As `Fleet::count_observers` counts them.
+    pub observers: usize,
     pub service_obstacle: Option<&'a ServiceObstacle>,
     pub eviction_obstacle: Option<&'a EvictionObstacle>,
     /// Why one of its claims could not grow.
@@ -112,6 +114,11 @@ pub fn limitations(
             }
             (true, Some(..=1)) => {
                 Some("a stall of the only pod cannot be told from a halt of the chain and is not repaired")
+            }
+            (true, Some(_)) if policy.reads_commits() && cluster.is_some_and(|cluster| cluster.observers < 2) => {
+                Some(
+                    "no other node of its namespace shows whether it signs, so its hang is repaired only after 3 min, and paged before",
+                )
             }
             (false, None) => {
                 Some("unless a policy watches nodes of it, a fault cannot be told from a halt of the chain")
@@ -342,7 +349,16 @@ mod tests {
 
     /// `change_pod` gets the first of the pods, which can all be repaired.
     fn in_cluster(pods: usize, change_pod: fn(&mut PodView), change: fn(&mut Cluster<'_>)) -> Vec<Limitation> {
-        let (policy, network) = (policy(&json!({})), testing::network("net", "CometBFT", &["n"]));
+        in_cluster_with(&json!({}), pods, change_pod, change)
+    }
+
+    fn in_cluster_with(
+        fields: &Value,
+        pods: usize,
+        change_pod: fn(&mut PodView),
+        change: fn(&mut Cluster<'_>),
+    ) -> Vec<Limitation> {
+        let (policy, network) = (policy(fields), testing::network("net", "CometBFT", &["n"]));
         let pod = |index| {
             let mut pod = (*testing::pod("n", &format!("node-{index}"), "x")).clone();
             pod.owner = Some(Owner { kind: "StatefulSet".into(), name: "node".into(), uid: "set".into() });
@@ -367,6 +383,7 @@ mod tests {
             has_sink: true,
             any_answered: true,
             nodes,
+            observers: nodes,
             service_obstacle: None,
             eviction_obstacle: None,
             growth_obstacle: None,
@@ -434,6 +451,17 @@ mod tests {
     fn only_a_lone_node_needs_references() {
         assert_eq!(reasons(&in_cluster(1, |_| (), |_| ())), ["NoReferences"]);
         assert_eq!(in_cluster(2, |_| (), |_| ()), []);
+    }
+
+    #[test]
+    fn validator_that_is_alone_in_its_namespace_needs_references() {
+        let validator = json!({"role": "Validator"});
+        let found = in_cluster_with(&validator, 1, |_| (), |cluster| cluster.nodes = 3);
+        assert!(found[0].message.contains("its hang is repaired only after 3 min"), "{found:?}");
+        assert_eq!(
+            in_cluster_with(&validator, 1, |_| (), |cluster| (cluster.nodes, cluster.observers) = (3, 2)),
+            []
+        );
     }
 
     #[test]

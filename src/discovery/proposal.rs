@@ -16,7 +16,7 @@ use super::{
     membership::{Chain, UNKNOWN_CHAIN, settle_chains},
     pairs::{describe_missing_partner, find_pairs, is_client_of_many},
     policy::{MOST_PARTNERS, write_needs, write_policy},
-    references::{Reference, assign_references},
+    references::{Reference, assign_references, count_observers, suggest_reference},
     rehearsal::predict_protection,
     roles::note_remote_signers,
     selector::choose_selector,
@@ -119,7 +119,7 @@ pub fn propose(
                 chain,
                 &networks[*chain],
                 namespaces,
-                &components,
+                (inventory, &components),
                 references.remove(chain).unwrap_or_default(),
             ),
         );
@@ -149,9 +149,10 @@ pub fn propose(
         let own_pairs =
             &pairs[pairs.partition_point(|pair| pair.user < at)..pairs.partition_point(|pair| pair.user <= at)];
         write_needs(&mut policy, own_pairs, at, &components, &chains, &names);
+        let observers = count_observers(network.members.iter().map(|at| &components[*at]), &workload.namespace);
+        let (object, counts) = (&objects[&chains[at]], (network.nodes, observers));
         let protection =
-            &predict_protection(inventory, workload, &policy.object, &objects[&chains[at]], network.nodes)
-                .unwrap_or_default();
+            &predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
         advice.changes.iter().for_each(|change| policy.remark(change));
@@ -298,7 +299,7 @@ impl Proposal {
         (family, id): &Chain,
         network: &Network<'_>,
         namespaces: &BTreeSet<&str>,
-        all: &[Component<'_>],
+        (inventory, all): (&Inventory, &[Component<'_>]),
         references: Vec<Value>,
     ) -> Value {
         let name = &network.name;
@@ -363,6 +364,11 @@ impl Proposal {
                 "hostNetworkNamespaces: {}  # lets Mainstay poll ports of those Kubernetes nodes",
                 json!(on_hosts)
             ));
+        }
+        if let Some(reference) = suggest_reference(inventory, &members).filter(|_| references.is_empty()) {
+            let why = "shows whether a validator of another namespace signs; its owner could get that validator restarted";
+            resource.remark(&format!("The reference {why}"));
+            resource.push("references", reference, None);
         }
         for reference in references {
             resource.push("references", reference, None);

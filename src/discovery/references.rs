@@ -1,7 +1,13 @@
-//! The references that a user names on the command line.
+//! The references of a Network: those that a user names on the command line, or a full node of the cluster.
 
-use mainstay_core::client::slug;
+use mainstay_core::client::{items, slug, text};
+use mainstay_resources::{
+    Family,
+    policy::{PortName, Role},
+};
 use serde_json::{Value, json};
+
+use super::{Inventory, examine::Component};
 
 /// The limits of a Network.
 const MOST: usize = 16;
@@ -85,4 +91,42 @@ pub(crate) fn assign_references(
         }
     }
     Ok(assigned)
+}
+
+fn has_commits(component: &Component<'_>) -> bool {
+    component.guess.software.family() == Family::CometBFT
+        && matches!(component.role.value, Role::FullNode | Role::Sentry | Role::Validator)
+}
+
+/// The pods of a namespace at which the commits of their chain are read.
+pub(crate) fn count_observers<'a>(members: impl Iterator<Item = &'a Component<'a>>, namespace: &str) -> u64 {
+    let observers = members.filter(|member| member.workload.namespace == namespace && has_commits(member));
+    observers.map(|member| member.workload.replicas).sum()
+}
+
+/// The Service of a full node, if a validator is alone in its namespace. Without commits, its hang shows only after minutes.
+pub(crate) fn suggest_reference<'a>(inventory: &Inventory, members: &[&'a Component<'a>]) -> Option<Value> {
+    let is_alone = |member: &&&Component<'_>| {
+        member.role.value == Role::Validator
+            && has_commits(member)
+            && count_observers(members.iter().copied(), &member.workload.namespace) < 2
+    };
+    members.iter().find(is_alone)?;
+    let mut nodes = members.iter().filter(|member| member.role.value != Role::Validator && has_commits(member));
+    nodes.find_map(|node| {
+        let port = &node.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?.port.value;
+        let declared = node.container.ports.iter().find(|declared| port.means(declared));
+        let number = if let PortName::Number(number) = port { *number } else { declared?.1 };
+        let leads_there = |entry: &&Value| {
+            let target = if entry["targetPort"].is_null() { &entry["port"] } else { &entry["targetPort"] };
+            *target == number || declared.and_then(|(name, _)| name.as_ref()).is_some_and(|name| target == name)
+        };
+        inventory.list_selecting("Service", node.workload).find_map(|service| {
+            let (name, spec) = (text(&service["metadata"]["name"]), &service["spec"]);
+            let entry = items(&spec["ports"]).iter().find(leads_there)?;
+            // A headless Service maps no port.
+            let port = if spec["clusterIP"] == "None" { u64::from(number) } else { entry["port"].as_u64()? };
+            Some(json!({"name": name, "url": format!("http://{name}.{}.svc:{port}", node.workload.namespace)}))
+        })
+    })
 }

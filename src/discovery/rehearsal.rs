@@ -19,13 +19,14 @@ use super::{Inventory, Workload};
 
 const NOW: Now = Now { mono: Mono(0), wall: Wall(0), server: Server(0) };
 
-/// With the chart's default rights and a sink. `nodes`: the pods that report the network's head. `None` if either object is invalid.
+/// With the chart's default rights and a sink. `nodes`: the pods that report the network's head; `observers`: those of its namespace.
+/// `None` if either object is invalid.
 pub(crate) fn predict_protection(
     inventory: &Inventory,
     workload: &Workload,
     policy: &Value,
     network: &Value,
-    nodes: u64,
+    (nodes, observers): (u64, u64),
 ) -> Option<Vec<Protection>> {
     let mut network: Network = serde_json::from_value(network.clone()).ok()?;
     let mut object: NodeHealthPolicy = serde_json::from_value(policy.clone()).ok()?;
@@ -48,6 +49,7 @@ pub(crate) fn predict_protection(
         has_sink: true,
         any_answered: true,
         nodes: nodes.try_into().ok()?,
+        observers: observers.try_into().ok()?,
         service_obstacle: None,
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: None,

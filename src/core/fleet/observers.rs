@@ -136,6 +136,15 @@ impl Fleet {
         Some(KeyRequest { keys, nodes: nodes.into_iter().map(|(_, node)| node).take(3).collect() })
     }
 
+    /// How many pods could be asked about the validators of a policy, these among them.
+    pub fn count_observers(&self, policy: &Key) -> usize {
+        let neighbours = self.policies.get(policy).into_iter().flat_map(|entry| self.neighbours(entry));
+        neighbours
+            .filter(|(_, entry)| entry.policy.find_chain_api().is_some())
+            .map(|(_, entry)| entry.targets.len())
+            .sum()
+    }
+
     /// The policies of the same namespace and network, this one among them.
     pub(super) fn neighbours<'a>(
         &'a self,

@@ -164,3 +164,33 @@ fn network_of_another_namespace_is_an_obstacle_and_keeps_that_namespace() {
         propose(&inventory, inventory.workloads.iter().map(examine_without_ports).collect(), &options).unwrap();
     assert_eq!(again.to_list()["items"][0]["spec"]["allowedNamespaces"], json!(["chain", "other"]));
 }
+
+#[test]
+fn lone_validator_gets_a_reference_to_a_full_node_of_another_namespace() {
+    let list_references = |namespace: &str| {
+        let node = |name: &str| {
+            let mut node =
+                container("ghcr.io/cosmos/gaia", "gaiad start --chain-id cosmoshub-4", &[("rpc", 26657)]);
+            node["env"] = json!([{"name": "CHAIN_ID", "value": "cosmoshub-4"}]);
+            stateful_set(name, &json!([node]))
+        };
+        let mut objects = vec![
+            node("fullnode"),
+            json!({"kind": "Service", "metadata": {"name": "rpc"},
+                "spec": {"selector": {"app": "fullnode"}, "ports": [{"port": 80, "targetPort": "rpc"}]}}),
+        ];
+        for object in &mut objects {
+            object["metadata"]["namespace"] = json!(namespace);
+        }
+        objects.push(node("validator"));
+        let inventory = Inventory::of(objects, "chain");
+        let examined = inventory.workloads.iter().map(examine_without_ports).collect();
+        propose(&inventory, examined, &Options::default()).unwrap().to_list()["items"][0]["spec"]["references"]
+            .clone()
+    };
+    assert_eq!(list_references("public"), json!([{"name": "rpc", "url": "http://rpc.public.svc:80"}]));
+    assert!(
+        list_references("chain").as_array().is_none_or(Vec::is_empty),
+        "the node beside it shows its signatures"
+    );
+}

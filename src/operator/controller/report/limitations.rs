@@ -37,12 +37,14 @@ pub(super) async fn condition(
     let decisions = &DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let granted: Vec<_> = Right::ALL.into_iter().filter(|right| ctx.fleet().is_granted(*right)).collect();
+    let observers = ctx.fleet().count_observers(&key);
     let any_answered = has_answered || has_worked;
     let cluster = Cluster {
         decisions,
         has_sink,
         any_answered,
         nodes,
+        observers,
         service_obstacle: service_obstacle.as_ref(),
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: growth_obstacle.as_deref(),
