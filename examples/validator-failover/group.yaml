@@ -37,16 +37,15 @@ spec:
   network: demo
   notify: [oncall]
 ---
-# A fault costs a failover and a restart. The budget allows three faults an hour, and five a day.
+# A fault costs a failover and a restart. Only those that do not help count against the budget.
 apiVersion: mainstay.dev/v1alpha1
 kind: NodeHealthPolicy
 metadata: {name: val-members, namespace: validator}
 spec:
-  guard: {budget: [{actions: 6, per: 1h}, {actions: 10, per: 24h}]}
   mode: Enforce
   network: demo
   notify: [oncall]
-  remediation: {restart: {}, failover: {cooldown: 10m, first: true, group: val}, page: {}}
+  remediation: {restart: {}, failover: {first: true, group: val}, page: {}}
   role: Validator
   selector: {matchLabels: {mainstay.dev/signer: val}}
   telemetry: [{name: rpc, cometbft: {port: 26657}}]

@@ -86,6 +86,9 @@ struct Running {
     signatures: Vec<Signature>,
     /// Machines without network, whose processes keep running.
     lost: BTreeSet<String>,
+    /// Members whose signer is about to start anew.
+    killed_signers: BTreeSet<String>,
+
     votes: Votes,
     /// The key of the process that each host name or address was given to. None is given twice.
     addresses: BTreeMap<String, String>,
@@ -334,6 +337,11 @@ impl Machines {
             .map_or(0.0, |process| process.condition.used(self.now()))
     }
 
+    /// Ends the signer of a member without a warning. It starts again at once, with its files.
+    pub fn kill_signer(&self, member: &str) {
+        self.state().killed_signers.insert(member.into());
+    }
+
     pub fn signatures(&self) -> Vec<Signature> {
         self.state().signatures.clone()
     }
@@ -440,13 +448,19 @@ impl signer::Chain for Machines {
 
     fn signed(&self, signature: Signature) {
         let reaches_the_chain = self.is_connected(&signature.member);
-        let mut state = self.state();
-        if reaches_the_chain {
+        let (mut state, name) = (self.state(), format!("signer-{}-0", signature.member));
+        let hangs =
+            state.processes.values().any(|process| process.name == name && process.condition == Condition::Hung);
+        if reaches_the_chain && !hangs {
             state.votes.note_signature(signature.height);
         }
         if state.signatures.last() != Some(&signature) {
             state.signatures.push(signature);
         }
+    }
+
+    fn take_kill(&self, member: &str) -> bool {
+        self.state().killed_signers.remove(member)
     }
 
     fn is_connected(&self, member: &str) -> bool {

@@ -4,7 +4,7 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mainstay_signer::registry::{Identity, Registry};
-use mainstay_signing::{Height, Record, signing};
+use mainstay_signing::{Boot, Height, Record, signing};
 
 /// Number of signing requests between two reads of the record.
 const ASKS: u32 = 4;
@@ -27,12 +27,21 @@ pub trait Chain: Send + Sync + 'static {
         let _ = member;
         true
     }
+
+    /// Whether a member's signer was killed since the last call.
+    fn take_kill(&self, _member: &str) -> bool {
+        false
+    }
 }
 
 /// Runs a signer for as long as it is polled. `every`: interval between two signing requests of its node.
 pub async fn run(chain: Arc<impl Chain>, identity: Identity, mut gate: signing::Gate, every: Duration) {
     let mut window = 1;
     loop {
+        if chain.take_kill(&gate.me.pod.member) {
+            let boot = Boot(gate.me.boot.0.wrapping_add(1));
+            gate = signing::Gate::new(signing::Me { boot, ..gate.me }, gate.disk);
+        }
         if chain.is_connected(&gate.me.pod.member)
             && let Ok(seen) = identity.read().await
         {

@@ -90,6 +90,10 @@ pub const EXPECT_DUTIES: &str = "mainstay.dev/expect-duties";
 /// Annotation of a `FailoverGroup`: the workload whose key it takes over, such as `statefulset/val`.
 pub const REPLACES: &str = "mainstay.dev/replaces";
 
+/// Annotation of a policy whose defaults `mainstay explain` has written out. The limits that it lists stay the preset's until
+/// their values change.
+pub const FILLED_DEFAULTS: &str = "mainstay.dev/filled-defaults";
+
 /// Label of a remediation: the id of the incident that has led to it.
 pub const INCIDENT: &str = "mainstay.dev/incident";
 

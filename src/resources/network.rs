@@ -77,7 +77,8 @@ pub struct NetworkSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub declared_upgrades: Vec<DeclaredUpgrade>,
-    /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none.
+    /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. The default
+    /// does not hold for failovers, nor for pods that do no work and follow a successful trial restart.
     #[serde(default = "default_max_concurrent")]
     #[schemars(range(min = 0, max = 1000))]
     pub max_concurrent: i32,

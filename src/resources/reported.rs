@@ -89,6 +89,7 @@ words! {
         Optimistic,
         DiskWatched,
         RepairBlocked,
+        Recurring,
         AheadOfTemplate,
         VolumesLeft,
         RollingOut,
@@ -189,6 +190,7 @@ words! {
         LimitForecast,
         UnusualValues,
         PacketsWait,
+        FaultReturns,
         // The states of a failover group.
         OldSchema,
         BrokenRecord,

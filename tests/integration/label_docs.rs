@@ -26,6 +26,12 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "`mainstay protect`",
                 "the workload whose key it takes over: until `adopt`, its pod is no reason for a page",
             ],
+            [
+                "filled-defaults",
+                "annotation of a policy",
+                "`mainstay explain -o yaml`",
+                "the limits that it has copied from the preset. Until you change one, it [counts only what has not helped](guards.md#what-counts-against-a-limit)",
+            ],
             ["member", "label of a pod", "`mainstay protect`", "the member, for the selector of its StatefulSet"],
             [
                 "expect-duties",

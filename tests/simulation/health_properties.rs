@@ -295,6 +295,7 @@ fn chain(references: usize) -> Chain {
     let reference =
         |index| Reference { name: format!("r{index}"), url: format!("https://r{index}.example"), rest: None };
     Chain::new(&NetworkPlan {
+        has_own_max_concurrent: false,
         budget: Vec::new(),
         name: "hub".into(),
         uid: "uid".into(),

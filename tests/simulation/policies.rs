@@ -32,6 +32,7 @@ pub fn with_limits(uid: &str, max_concurrent: u32, budget: &[(u32, u64)]) -> Pol
     policy.limits.max_concurrent = max_concurrent;
     policy.limits.budget =
         budget.iter().map(|(actions, per)| BudgetLimit { actions: *actions, per: *per }).collect();
+    (policy.written.budget, policy.written.max_concurrent) = (true, true);
     policy
 }
 

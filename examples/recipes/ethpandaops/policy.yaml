@@ -15,7 +15,6 @@ spec:
   family: EthereumConsensus
   chainId: mainnet
   allowedNamespaces: [ethereum]
-  maxConcurrent: 2    # the restart of a validator client is verified for up to 40 minutes
   references:
   - {name: one, url: "https://ethereum-beacon.example.org"}
 ---

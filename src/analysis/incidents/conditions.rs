@@ -20,6 +20,7 @@ const fn find_words(kind: ConditionType) -> Option<(&'static str, &'static str, 
             ("has a target that reaches a limit soon", "a forecast only warns, unless a rule uses it", Later)
         }
         C::RepairBlocked => ("has a target whose disk or memory cannot be raised", NOTHING, Later),
+        C::Recurring => ("has a fault that keeps returning", "it is repaired each time, up to the ceiling", Later),
         C::RolloutStopped => {
             ("has stopped its rollout at a pod that failed", "no further pod gets the new revision", Later)
         }

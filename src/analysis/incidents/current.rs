@@ -23,7 +23,7 @@ use super::{
     name_pods,
     next::{Next, Situation},
     rank,
-    signer::{describe_signer_unless, find_group},
+    signer::{advise_failover, describe_signer_unless, find_group, is_standby},
 };
 use crate::format;
 
@@ -197,7 +197,7 @@ impl<'a> PolicyOutages<'a> {
     }
 
     fn another_signs(&self, outage: &Outage) -> bool {
-        find_group(self.groups, &self.policy.id.namespace, &outage.pod).is_some_and(|(_, another)| another)
+        is_standby(self.groups, &self.policy.id.namespace, &outage.pod)
     }
 
     /// `next`: that of `first`.
@@ -222,7 +222,18 @@ impl<'a> PolicyOutages<'a> {
             // The advice for a crash that follows a stall is the more useful one; that for a start is not.
             let is_later = outage.current.depth() == 0 && outage.current.cause != Cause::Starting;
             let diagnosis = if is_later { &outage.current } else { &outage.diagnosis };
-            return (attention, diagnosis.advise(PodKind::of(self.policy)));
+            let advice = diagnosis.advise(PodKind::of(self.policy));
+            // A problem of the key or the chain would be that of the standby too.
+            let is_own = !matches!(
+                diagnosis.cause,
+                Cause::Key | Cause::ChainHalted | Cause::UpgradeNeeded | Cause::WrongState
+            );
+            let group = find_group(self.groups, &self.policy.id.namespace, &outage.pod)
+                .filter(|_| is_own && is_left_alone);
+            return match group.and_then(|(group, _)| advise_failover(group, &outage.pod)) {
+                Some(failover) => (attention, format!("{failover}. Then: {advice}")),
+                None => (attention, advice),
+            };
         }
         let advice = if is_of_the_chain {
             "nothing for this pod".to_owned()

@@ -7,6 +7,9 @@ use mainstay_resources::{
     reported::{ConditionReason, ConditionType, GroupPhase},
 };
 
+/// Begins the message of the condition `Ready` while the active signer waits for the chain to pass its floor.
+pub const SIGNS_AGAIN: &str = "it signs again at height";
+
 /// What the status shows of the member that was the active signer last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -69,12 +72,35 @@ pub(super) fn describe_signer_unless(has_failed: bool, group: &FailoverGroup) ->
     let Some((holder, signing)) = find_signer(group) else { return "no member signs".into() };
     let has_standby = status.members.iter().any(|member| member.fit && member.name != holder);
     let alone = if has_standby { "" } else { ", and no other can take over" };
+    let ready = ConditionType::Ready.find_true(&status.conditions);
+    if let Some(height) = ready.and_then(|ready| ready.message.strip_prefix(SIGNS_AGAIN)?.split(',').next()) {
+        return format!("member {holder} signs again at height{height}");
+    }
     match signing {
         Signing::Signs if !has_failed => format!("member {holder} signs{alone}"),
         Signing::Signs | Signing::IsActive => format!("member {holder} is the active signer{alone}"),
         Signing::Stopped => "no member signs".into(),
         Signing::MaySign => format!("member {holder} may still sign"),
     }
+}
+
+/// What to do if the active signer in this pod has failed, and a standby could take over.
+pub(super) fn advise_failover(group: &FailoverGroup, pod: &str) -> Option<String> {
+    let (status, meta) = (group.status.as_ref()?, &group.metadata);
+    let holder = group.spec.members.iter().find(|member| Some(&member.name) == status.holder.as_ref())?;
+    let is_active = holder.pod_name()? == pod && status.phase.as_deref() == Some(GroupPhase::Active.name());
+    let standby = status.members.iter().find(|member| is_active && member.fit && member.name != holder.name)?;
+    Some(format!(
+        "member {} is fit: let it sign with `mainstay failover {} -n {}`",
+        standby.name,
+        meta.name.as_ref()?,
+        meta.namespace.as_ref()?
+    ))
+}
+
+/// Whether another member of the pod's failover group does the signing.
+pub fn is_standby(groups: &[Arc<FailoverGroup>], namespace: &str, pod: &str) -> bool {
+    find_group(groups, namespace, pod).is_some_and(|(_, another_signs)| another_signs)
 }
 
 /// The group of a pod, and whether another member does the signing.

@@ -37,6 +37,7 @@ pub fn synthetic_network(policy: &Policy) -> NetworkPlan {
         Family::CometBFT | Family::Substrate | Family::Other => 6_000,
     };
     NetworkPlan {
+        has_own_max_concurrent: false,
         name: policy.network.clone(),
         uid: "simulated".into(),
         family: policy.family,

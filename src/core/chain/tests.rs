@@ -27,6 +27,7 @@ fn plan(references: &[&str]) -> NetworkPlan {
         |name: &&str| Reference { name: (*name).into(), url: format!("https://{name}.example"), rest: None };
     NetworkPlan {
         budget: Vec::new(),
+        has_own_max_concurrent: false,
         name: "hub".into(),
         uid: "uid".into(),
         family: Family::CometBFT,

@@ -1,14 +1,17 @@
 //! Whether an Ethereum validator client has attested since it started. A new pod is healthy for two epochs although it does
 //! nothing, so health alone does not show that a restart has helped.
 
-use super::{PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
-    policy::EPOCH,
+    policy::{EPOCH, Key},
     signal::{Mono, Signal, metrics::ATTESTATIONS},
 };
 
 /// Clients wait for doppelgangers for up to three epochs. One that has no duties after that has no active key.
 const DUTIES_BEGIN_WITHIN: u64 = 4 * EPOCH;
+
+/// After this time (milliseconds), a process knows why the former pod of a replica was restarted.
+const FORMER_POD_SEEN_FOR: u64 = 120_000;
 
 pub(super) fn may_get_duties(target: &TargetEntry, now: Mono) -> bool {
     target.answers.first.is_none_or(|first| now.since(first) < DUTIES_BEGIN_WITHIN)
@@ -21,7 +24,27 @@ pub(super) fn awaits_first_attestation(entry: &PolicyEntry, target: &TargetEntry
     let last = |signal| target.state.latest_values.last_known(signal).next().map(|last| last.micros);
     let by_counters =
         || last(ATTESTATIONS) == Some(0) && (may_get_duties(target, now) || last(Signal::Signing) != Some(0));
-    entry.liveness.awaits_first(target, now).unwrap_or_else(by_counters)
+    // A beacon node shows an attestation up to two epochs late. Only a client that had stopped attesting may count false ones.
+    let is_believed = last(ATTESTATIONS).is_some_and(|count| count > 0)
+        && target.first_seen.since(entry.since) > FORMER_POD_SEEN_FOR
+        && !entry.idle_clients.contains(&*super::slot_of(&target.pod));
+    !is_believed && entry.liveness.awaits_first(target, now).unwrap_or_else(by_counters)
+}
+
+impl Fleet {
+    /// What shows that the restart of a validator client has failed: the pod after `former` has answered, and then
+    /// hangs or misses its duties for as long as a rule allows. The rest of its time is for a wait for doppelgangers, which it does not have.
+    pub fn find_idle_replacement(&self, policy: &Key, replica: &str, former: &str, now: Mono) -> Option<String> {
+        let entry = self.policies.get(policy).filter(|entry| entry.policy.has_only_validator_clients())?;
+        let target = entry.targets.values().find(|target| target.pod.replaces(replica, former))?;
+        let has_had_time = now.since(target.answers.first?) >= 2 * EPOCH;
+        let is = |signal, value| target.state.latest_values.read(signal, now).whole() == Some(value);
+        let is_idle = has_had_time && is(Signal::Reachable, 1) && !is(Signal::Signing, 0) && !target.need_fails;
+        let signal = Some(if is_idle { Signal::LastSignedAge } else { Signal::Reachable });
+        let finding =
+            target.state.health().firing().find(|finding| finding.signal == signal && !finding.clearing)?;
+        Some(format!("{}: {}", target.pod.name, finding.evidence))
+    }
 }
 
 impl PolicyEntry {

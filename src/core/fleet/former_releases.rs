@@ -16,6 +16,8 @@ use crate::{
 const KEPT: u64 = 600_000;
 /// For this long after a change of the image, a failure may be its fault.
 const SUSPECT_FOR: u64 = 6 * 3_600_000;
+/// For this long it is named beside a fault that keeps returning.
+const NAMED_FOR: u64 = 7 * 24 * 3_600_000;
 /// In the status of a policy.
 const MOST_LISTED: usize = 256;
 
@@ -32,6 +34,8 @@ pub(super) struct FormerReleases {
     of_last_pods: BTreeMap<String, (Release, Mono)>,
     /// By replica and image, until when it is worth a return. That outlasts the restarts since.
     good_images: BTreeMap<String, BTreeMap<String, Mono>>,
+    /// By replica, the release that it has left last, and when.
+    changes: BTreeMap<String, (Release, Mono)>,
 }
 
 impl Release {
@@ -65,11 +69,15 @@ impl FormerReleases {
                     .or_default()
                     .entry(image.clone())
                     .or_insert(now.mono.plus(left));
+                let changed_at = Mono(now.mono.0.saturating_sub(SUSPECT_FOR - left));
+                let former = || (Release { image: image.clone(), revision: None }, changed_at);
+                self.changes.entry(replica.clone()).or_insert_with(former);
             }
         }
     }
 
     pub fn forget_old(&mut self, now: Mono) {
+        self.changes.retain(|_, (_, at)| now.since(*at) < NAMED_FOR);
         self.of_last_pods.retain(|_, (_, at)| now.since(*at) < KEPT);
         self.good_images.retain(|_, images| {
             images.retain(|_, until| now < *until);
@@ -84,10 +92,30 @@ impl FormerReleases {
         others.max_by_key(|(_, until)| **until).map(|(other, _)| other)
     }
 
-    /// The release of the pod before this one, if that was another.
-    pub fn find(&self, policy: &Policy, pod: &PodView) -> Option<Box<Release>> {
-        let (former, _) = self.of_last_pods.get(&*slot_of(pod))?;
-        (Release::of(policy, pod)? != *former).then(|| Box::new(former.clone()))
+    /// Notes a new pod, and returns the release of the one before it if that was another.
+    pub fn note_new(&mut self, policy: &Policy, pod: &PodView, now: Mono) -> Option<Box<Release>> {
+        let replica = slot_of(pod);
+        let (former, _) = self.of_last_pods.get(&*replica)?;
+        Release::of(policy, pod).filter(|own| own != former)?;
+        if self.changes.get(&*replica).is_none_or(|(left, _)| left != former) {
+            self.changes.insert(replica.into_owned(), (former.clone(), now));
+        }
+        Some(Box::new(former.clone()))
+    }
+
+    /// With its time.
+    pub fn describe_last_change(&self, policy: &Policy, pod: &PodView) -> Option<(String, Mono)> {
+        let (former, at) = self.changes.get(&*slot_of(pod))?;
+        let what = match (Release::of(policy, pod)?, &former.revision) {
+            (Release { image, .. }, _) if image != former.image => {
+                format!("its image changed from {} to {image}", former.image)
+            }
+            (Release { revision: Some(to), .. }, Some(from)) if to != *from => {
+                format!("its template changed from revision {from} to {to}")
+            }
+            _ => return None,
+        };
+        Some((what, *at))
     }
 }
 

@@ -22,6 +22,12 @@ impl Fleet {
             let Some(target) = entry.targets.values_mut().find(|target| target.pod.name == listed.pod) else {
                 continue;
             };
+            let is_same_run = listed.since.as_ref().is_some_and(|since| {
+                target.pod.running_since.is_some_and(|at| at <= Server(since.0.as_millisecond()))
+            });
+            if listed.cause == Cause::Key.name() && is_same_run {
+                target.inherited_refusal.get_or_insert_with(|| listed.cause_message.clone());
+            }
             if listed.stopped_sequencer {
                 target.state.work.sequencing.is_active.get_or_insert(false);
             }

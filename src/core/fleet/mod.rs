@@ -65,11 +65,13 @@ mod priority;
 mod probes;
 mod queries;
 mod quorums;
+mod recurrence;
 mod refusals;
 mod releases;
 mod repair_facts;
 mod replica_records;
 mod replicas;
+mod results;
 mod rollouts;
 mod seen;
 mod sequencers;
@@ -213,6 +215,8 @@ struct TargetEntry {
     answers: Answers,
     /// Whether it has only been `Suspect` since it was last healthy, and too briefly for any step.
     only_suspected: bool,
+    /// The problem with its key that an earlier process has reported.
+    inherited_refusal: Option<String>,
     /// Whether the chain has risen since the problem began that calls for a step.
     chain_has_risen: bool,
     /// Whether a pod that it needs fails in a way that its own head does not show; for a signer without a source, whether its
@@ -243,6 +247,16 @@ struct TargetEntry {
 struct Health {
     since: Mono,
     until: Mono,
+    /// The last period before it that was longer than a relapse, so that a short failure does not undo what a restart achieved.
+    former: Option<(Mono, Mono)>,
+}
+
+impl Health {
+    fn find_lasting(self) -> Option<(Mono, Mono)> {
+        let shortest = crate::snapshot::time_of_relapse(mainstay_resources::policy::Role::Validator);
+
+        Some((self.since, self.until)).filter(|_| self.until.since(self.since) >= shortest).or(self.former)
+    }
 }
 
 /// What a change of the fleet state affected.
@@ -499,8 +513,10 @@ impl TargetEntry {
             // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
             // otherwise the incident of a node on a lossy network would never end.
             let continues = |health: &Health| health.until >= since || self.only_suspected;
-            let since = health.filter(continues).map_or(since, |health| health.since);
-            *health = Some(Health { since, until: now });
+            *health = Some(match *health {
+                Some(known) if continues(&known) => Health { until: now, ..known },
+                known => Health { since, until: now, former: known.and_then(Health::find_lasting) },
+            });
         }
         self.only_suspected = match after {
             HealthState::Healthy => true,

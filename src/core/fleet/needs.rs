@@ -293,7 +293,7 @@ impl<'a> Partners<'a> {
                 && step.spec.target.slot == slot_of(&target.pod)
                 && acted_at(step).is_some_and(|at| self.now.server.since(at) < 3_600_000)
         };
-        !policy.written.restart_limits
+        policy.written.has_no_restart_limit()
             && upstreams.any(|link| self.find_old_connection(target, link).is_some())
             && self.journal.iter().filter(is_recent).count() < MOST_RECONNECTS
     }
@@ -409,6 +409,9 @@ impl<'a> Partners<'a> {
             .find(|of| of.target.pod.is_serving() && of.failure(now).is_none() && !of.is_optimistic())?;
         let is_back = self.upstream_at(&link.other.policy, started.plus(SECOND)) == Some(&serving.target.pod.uid)
             && serving.target.pod.running_since.is_some_and(|at| at < started);
+        if let Some(why) = self.find_lost_upstream(started, serving, link) {
+            return Some(why);
+        }
         let former = all.find(|of| {
             let pod = &of.target.pod;
             let was_left =
@@ -425,6 +428,24 @@ impl<'a> Partners<'a> {
         })?;
         let (former, serving) = (&former.target.pod.name, &serving.target.pod.name);
         Some(format!("its upstream is {serving} now, and it keeps its connections to {former}"))
+    }
+
+    /// A relayer whose node was deleted takes longer to reconnect than to start: Hermes 1.10.4 needed 75 s.
+    fn find_lost_upstream(&self, started: Server, serving: Member<'_>, link: &Link<'_>) -> Option<String> {
+        let switched_at = serving.target.pod.serving_since.filter(|at| {
+            self.entry.policy.role == Role::Relayer
+                && started.plus(SECOND) <= *at
+                && self.now.server.since(*at) < RECOVERS_WITHIN
+        })?;
+        let former =
+            self.upstream_at(&link.other.policy, Server(switched_at.0.saturating_sub_unsigned(SECOND)))?;
+        let is_gone = link.other.targets.get(former).is_none_or(|former| former.pod.terminating);
+        is_gone.then(|| {
+            format!(
+                "its upstream is {} now, and the pod that it was connected to is gone",
+                serving.target.pod.name
+            )
+        })
     }
 
     /// The pod (uid) to which the upstream was last switched before this time.

@@ -1,11 +1,12 @@
-//! A validator, a signer or a relayer that does no work loses money by the minute. It does not wait for the verification of a
-//! node's restart, which may take 45 minutes and disrupts nothing further.
+//! Whose concurrency lock a target does not wait for. The verification of a restart may take 45 minutes, and disrupts nothing
+//! further. So a pod that does no work waits only until the other one answers again, and one that loses money by the minute
+//! does not wait for a node.
 
 use std::sync::Arc;
 
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
-use super::{Fleet, PolicyEntry};
+use super::{Fleet, PolicyEntry, releases::mono_of, slot_of};
 use crate::{
     health::HealthState,
     incident::patience,
@@ -13,53 +14,37 @@ use crate::{
     plan::steps::acted_at,
     policy::{Key, Policy},
     remediation::LANDS_WITHIN,
-    signal::Mono,
-    signal::Now,
+    signal::{Mono, Now, Signal},
     snapshot::Blocked,
     snapshot::{Pace, PolicySnapshot, TargetSnapshot},
 };
 
 impl Fleet {
-    /// Gives the targets the remediations whose lock they may take over. `journal`: that of all namespaces.
+    /// `worked_at`: for each target, when it last did its work. `journal`: that of all namespaces.
     pub(super) fn note_priority(
         &self,
         entry: &PolicyEntry,
         snapshot: &mut PolicySnapshot,
+        worked_at: &[Mono],
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) {
         let first_in_line = self.find_failing_validator(entry, snapshot, now.mono);
-        for target in &mut snapshot.targets {
+        let verified: Vec<_> =
+            journal.iter().filter_map(|step| self.describe_verified(step, &entry.policy, now)).collect();
+        for (target, worked_at) in snapshot.targets.iter_mut().zip(worked_at) {
             // A validator that fails again and again must not stop the repairs of nodes.
             let has_time = now.mono.since(target.facts.health.since) < 2 * patience(Role::Validator);
             if target.facts.health.kind == HealthState::Unhealthy && has_time && target.facts.duty.is_none() {
                 target.facts.duty.clone_from(&first_in_line);
             }
             // The restart of its partner cannot succeed without its own, and it has no progress to lose.
-            if let Some(partner) = &target.rewound_partner {
-                let is_of_partner = |step: &&Arc<NodeRemediation>| {
-                    step.spec.target.slot == *partner
-                        && step.metadata.namespace.as_ref() == Some(&entry.policy.id.namespace)
-                };
-                let yielding = journal
-                    .iter()
-                    .filter(is_of_partner)
-                    .filter(|step| self.yields_to(step, &entry.policy, target, now));
-                target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
+            if target.rewound_partner.is_some() {
                 target.facts.pace = Some(Pace::InStep);
                 target.chain.needs_target |= self.is_lone_pair(entry);
             }
-            if entry.policy.serves_clients() {
-                continue;
-            }
-            let facts = &target.facts;
-            let is_idle = facts.health.kind == HealthState::Unhealthy
-                && facts.pace != Some(Pace::Signs)
-                && entry.policy.role != Role::Oracle;
-            if is_idle || facts.only_reconnects {
-                let yielding = journal.iter().filter(|step| self.yields_to(step, &entry.policy, target, now));
-                target.facts.outranks = yielding.filter_map(|step| step.metadata.uid.clone()).collect();
-            }
+            let yielding = verified.iter().filter(|other| other.yields_to(&entry.policy, target, *worked_at));
+            target.facts.outranks = yielding.filter_map(|other| other.step.metadata.uid.clone()).collect();
         }
     }
 
@@ -93,23 +78,62 @@ impl Fleet {
             .filter(|_| now < until)
     }
 
-    fn yields_to(&self, step: &NodeRemediation, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {
-        let has_landed = acted_at(step).is_some_and(|at| now.server.since(at) > LANDS_WITHIN.unsigned_abs());
-        if step.phase() != Phase::Verifying
-            || step.spec.action.restart.is_none()
-            || step.spec.network != policy.network
-            || !has_landed
-        {
+    /// `None` unless it is a restart on the network of `policy` whose removal has arrived.
+    fn describe_verified<'a>(
+        &'a self,
+        step: &'a NodeRemediation,
+        policy: &Policy,
+        now: Now,
+    ) -> Option<Verified<'a>> {
+        let is_restart = step.phase() == Phase::Verifying && step.spec.action.restart.is_some();
+        let at = acted_at(step).filter(|at| {
+            is_restart
+                && step.spec.network == policy.network
+                && now.server.since(*at) > LANDS_WITHIN.unsigned_abs()
+        })?;
+        let key = Key { namespace: step.metadata.namespace.clone()?, name: step.spec.policy.name.clone() };
+        let entry = self.policies.get(&key)?;
+        let answers = entry.targets.values().any(|target| {
+            slot_of(&target.pod) == step.spec.target.slot
+                && target.pod.has_started_since(step)
+                && target.state.latest_values.read(Signal::Reachable, now.mono).whole() == Some(1)
+        });
+        Some(Verified { step, policy: &entry.policy, at: mono_of(at, now), answers })
+    }
+}
+
+/// A restart that is being verified.
+struct Verified<'a> {
+    step: &'a NodeRemediation,
+    policy: &'a Policy,
+    at: Mono,
+    /// Whether its new pod does.
+    answers: bool,
+}
+
+impl Verified<'_> {
+    fn yields_to(&self, policy: &Policy, target: &TargetSnapshot, worked_at: Mono) -> bool {
+        let facts = &target.facts;
+        let is_of = |replica: &String| {
+            self.policy.id.namespace == policy.id.namespace && self.step.spec.target.slot == *replica
+        };
+        // Without a dependency, it needs no node of that policy, or has one that works.
+        if is_of(&facts.slot) || facts.dependency.is_some() {
             return false;
         }
-        let key = Key {
-            namespace: step.metadata.namespace.clone().unwrap_or_default(),
-            name: step.spec.policy.name.clone(),
-        };
-        let is_same_replica = key.namespace == policy.id.namespace && step.spec.target.slot == target.facts.slot;
-        // Without a dependency, it needs no node of that policy, or has one that works.
-        !is_same_replica
-            && target.facts.dependency.is_none()
-            && self.policies.get(&key).is_some_and(|other| other.policy.serves_clients())
+        let loses_money = !policy.serves_clients()
+            && (facts.past.is_idle
+                || facts.only_reconnects
+                || (facts.health.kind == HealthState::Unhealthy
+                    && facts.pace != Some(Pace::Signs)
+                    && policy.role != Role::Oracle));
+        if self.policy.id == policy.id {
+            // A sibling that failed with the target is its trial.
+            return loses_money && facts.past.is_idle && self.at < worked_at;
+        }
+        let goes_first = loses_money || target.rewound_partner.as_ref().is_some_and(is_of);
+        // What a partner needs shows only when that has worked for a while.
+        let are_partners = policy.need_for(self.policy).is_some() || self.policy.need_for(policy).is_some();
+        (goes_first && self.policy.serves_clients()) || (facts.past.is_idle && self.answers && !are_partners)
     }
 }

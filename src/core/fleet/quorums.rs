@@ -37,7 +37,7 @@ fn to_count(number: usize) -> u32 {
 }
 
 impl PolicyEntry {
-    fn has_member(&self, target: &TargetEntry) -> bool {
+    pub(in crate::fleet) fn has_member(&self, target: &TargetEntry) -> bool {
         let policy = &self.policy;
         policy.has_quorum()
             || (target.pod.details.setup.is_cosigner && matches!(policy.role, Role::Signer | Role::Validator))

@@ -32,7 +32,7 @@ const PULLED_WITHIN: u64 = 120_000;
 const MOVED_WITHIN: u64 = 120_000;
 
 /// The instant of the monotonic clock at a past time of the API server.
-fn mono_of(at: Server, now: Now) -> Mono {
+pub(super) fn mono_of(at: Server, now: Now) -> Mono {
     Mono(now.mono.0.saturating_sub(now.server.since(at)))
 }
 
@@ -212,15 +212,23 @@ pub(super) fn find_better_image(
     entry: &PolicyEntry,
     target: &TargetEntry,
     journal: &[Arc<NodeRemediation>],
-    now: Mono,
+    now: Now,
 ) -> Option<String> {
     let (policy, pod) = (&entry.policy, &*target.pod);
     let image = &policy.node_container(pod)?.image;
-    let former = entry.former_releases.find_good_image(pod, image, now).filter(|_| !pod.terminating)?;
+    let former = entry.former_releases.find_good_image(pod, image, now.mono).filter(|_| !pod.terminating)?;
+    let count_new_faults = |target: &TargetEntry| {
+        let recurrence = super::recurrence::find_recurrence(entry, target, journal, now);
+        recurrence.filter(|recurrence| recurrence.change.is_some()).map_or(0, |recurrence| recurrence.repairs)
+    };
+    let keeps_returning = || count_new_faults(target) + 1 >= crate::snapshot::RECURRING;
     let is_worse = (pod.waiting_reason == "CrashLoopBackOff" && pod.restarts >= 2 * CRASHES)
         || (target.state.health().kind == HealthState::Unhealthy
-            && super::snapshot::has_last_restart_failed(policy, pod, journal));
-    let mut working = entry.targets.values().filter(|other| other.state.health().kind == HealthState::Healthy);
+            && (super::snapshot::has_last_restart_failed(policy, pod, journal) || keeps_returning()));
+    let mut working = entry
+        .targets
+        .values()
+        .filter(|other| other.state.health().kind == HealthState::Healthy && count_new_faults(other) == 0);
     let was_switched = || {
         find_last_taken(journal, (entry, target), |step| {
             step.spec.action.image().is_some_and(|action| action.to == *image)

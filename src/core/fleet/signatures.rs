@@ -136,12 +136,12 @@ impl Policy {
 
 impl KeyRecord {
     /// `since`: the blocks and the milliseconds since the commit that was read before. `usual`: see
-    /// [`UsualAbsence::note`].
-    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, now: Mono) {
+    /// [`UsualAbsence::note`]. `hung`: the siblings whose absence their hang explains, so that it is not the network's.
+    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, hung: usize, now: Mono) {
         self.miss = None;
         let (blocks, millis) = since;
         let elapsed = millis.clamp(1, LONGEST_BLOCK);
-        let newly_absent = votes.absent.saturating_sub(self.usually_absent);
+        let newly_absent = votes.absent.saturating_sub(self.usually_absent + hung);
         let has_own_fault = self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1;
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
@@ -309,7 +309,7 @@ impl Fleet {
     /// Takes over the state of a policy's failover group; `None` if the policy does not fail over first.
     pub fn note_group(&mut self, key: &Key, group: Option<GroupView>) {
         let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return };
-        let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone()));
+        let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone(), of.floor));
         if term(&group) != term(&signatures.group) {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
             signatures.keys.values_mut().for_each(|key| {
@@ -353,6 +353,13 @@ impl Fleet {
     pub fn file_commit(&mut self, key: &Key, votes: &Votes, now: Mono) -> Touched {
         let Some(entry) = self.policies.get(key) else { return Touched::default() };
         let (shared, block_time) = (self.shared_keys(entry), self.block_time(&entry.policy));
+        let hung = entry
+            .targets
+            .values()
+            .filter(|target| target.state.latest_values.fault == Some(crate::signal::Fault::Hung));
+        let hung =
+            hung.filter_map(|target| entry.signatures.key_of(target)).filter(|key| !votes.voted.contains(key));
+        let hung: BTreeSet<_> = hung.cloned().collect();
         let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return Touched::default() };
         let before = signatures.fresh(block_time, now);
         if before.is_some_and(|before| before.height >= votes.height) {
@@ -372,7 +379,7 @@ impl Fleet {
         let usual = signatures.usual_absence.note(votes.voted.iter().filter(is_foreign).cloned().collect());
         for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
-            key.note_votes(votes, since, usual, now);
+            key.note_votes(votes, since, usual, hung.len() - usize::from(hung.contains(&key.address)), now);
             if votes.voted.contains(&key.address) {
                 key.last_signed_at = voted_after;
                 key.signed_at = Some(key.last_signed_at);
@@ -508,7 +515,13 @@ mod tests {
             if *has_voted {
                 voted[0] = "A".into();
             }
-            key.note_votes(&Votes { voted, absent: *absent, ..Votes::default() }, (1, seconds * 1000), 0, Mono(0));
+            key.note_votes(
+                &Votes { voted, absent: *absent, ..Votes::default() },
+                (1, seconds * 1000),
+                0,
+                0,
+                Mono(0),
+            );
         }
         key.unsigned_for / 1000
     }

@@ -1,6 +1,9 @@
 //! The fleet state at one instant: the input of a decision.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use mainstay_resources::{Family, NodeRemediation, Phase, policy::Role};
 
@@ -77,14 +80,25 @@ impl Fleet {
             || sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let partners = self.partners(entry, journal, at);
         let rises = partners.list_rises_without_failing_upstream(&self.networks);
-        let source =
-            SnapshotSource { fleet: self, entry, network, partners: &partners, rises, journal, any_cut_off, at };
+        let repaired = journal.iter().map(|step| step.spec.target.slot.as_str()).collect();
+        let source = SnapshotSource {
+            fleet: self,
+            entry,
+            network,
+            partners: &partners,
+            rises,
+            journal,
+            repaired,
+            any_cut_off,
+            at,
+        };
         let targets = sorted.into_iter().map(|(_, target)| source.describe_target(target)).collect();
         let mut snapshot = PolicySnapshot {
             policy: Arc::clone(&entry.policy),
             network: Arc::clone(&network.plan),
             targets,
             new_targets: entry.sizes.grown(entry.since, now),
+            results: crate::snapshot::Results::new(),
             group: entry.signatures.group.clone(),
             peers: self.find_peers(&entry.policy),
             replicas_reset: None,
@@ -93,7 +107,8 @@ impl Fleet {
         };
         snapshot.note_triggers(self, journal, at);
         self.note_switches(&mut snapshot, journal);
-        self.note_priority(entry, &mut snapshot, all, at);
+        let worked_at = snapshot.note_results(entry, journal, at);
+        self.note_priority(entry, &mut snapshot, &worked_at, all, at);
         Some(snapshot)
     }
 
@@ -150,6 +165,8 @@ struct SnapshotSource<'a> {
     /// By network, when the head rose without the vote of a failing upstream.
     rises: BTreeMap<&'a str, Mono>,
     journal: &'a [Arc<NodeRemediation>],
+    /// The replicas that it names.
+    repaired: BTreeSet<&'a str>,
     any_cut_off: bool,
     at: Now,
 }
@@ -184,6 +201,11 @@ impl<'a> SnapshotSource<'a> {
             live: cached(&target.pod, at.server),
             chain: chain_facts(fleet, network, entry, target, &upgrade, &self.rises, now),
             upgrade,
+            recurrence: self
+                .repaired
+                .contains(&*slot_of(&target.pod))
+                .then(|| super::recurrence::find_recurrence(entry, target, journal, at))
+                .flatten(),
             joined: joined(&fleet.networks, &entry.policy, target, &self.rises, now),
             node: target.pod.node.clone().unwrap_or_default(),
             claimed_by: target.rivals.acting.clone(),
@@ -418,6 +440,7 @@ fn target_facts(
         quorum: fleet.find_quorum(entry, target, now),
         restart_has_failed: false,
         only_reconnects: false,
+        past: crate::snapshot::PastFacts::default(),
         outranks: Vec::new(),
         by_hand: false,
         stopped: None,

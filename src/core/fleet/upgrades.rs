@@ -50,7 +50,7 @@ impl Fleet {
             unplanned_for: network.chain.is_upgrade_unplanned().then(|| now.mono.since(entry.since)),
             is_halted: search.is_halted(),
             unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
-            better_image: super::releases::find_better_image(entry, target, journal, now.mono),
+            better_image: super::releases::find_better_image(entry, target, journal, now),
             is_untried: target.former_release.is_some() && is_never_healthy(entry, target, now.mono),
             stop: search.find().map(Box::new),
             is_switched: false,

@@ -61,6 +61,7 @@ pub struct Outages {
     shared_pages: BTreeMap<String, SharedPage>,
     shared: Option<SharedOutage>,
     neighbours: Vec<Neighbour>,
+    standbys: BTreeSet<String>,
     /// Since when no target works.
     idle_since: Option<Mono>,
     /// Since when the policy has no pod.
@@ -87,6 +88,8 @@ pub struct Observations {
     /// By uid, for the targets that are not healthy or are terminating.
     pub symptoms: BTreeMap<String, Symptoms>,
     pub any_answered: bool,
+    /// The replicas of a failover group in which another member signs.
+    pub standbys: BTreeSet<String>,
     /// The cause of the network's own alert, while it has one.
     pub chain_alert: Option<Cause>,
     /// Kubernetes nodes that are lost, and how.
@@ -188,6 +191,7 @@ impl Outages {
         self.had_pods = !snapshot.targets.is_empty()
             || (self.had_pods && (self.replicas.is_empty() || !self.replicas.keys().all(has_moved)));
         self.chain_alert = seen.chain_alert;
+        self.standbys.clone_from(&seen.standbys);
         let last_observed_at = std::mem::replace(&mut self.observed_at, now.mono);
         self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{policy::Role, reported::Cause};
 
-use super::{Extent, MINUTE, Observations, Outage, Outages, patience, replica::RECOVERY};
+use super::{Extent, LONGEST_PATIENCE, MINUTE, Observations, Outage, Outages, patience, replica::RECOVERY};
 use crate::{
     cause::Diagnosis,
     health::HealthState,
@@ -254,6 +254,9 @@ impl Outages {
             if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
                 outage.urgency = None;
             } else if outage.fails() && !outage.is_paged() {
+                // A standby costs no signature, so it has the time for its own restart.
+                let is_standby = self.standbys.contains(replica);
+                let patience = if is_standby { LONGEST_PATIENCE + STEP_FIRST } else { patience };
                 let deadline = outage.since.plus(patience);
                 // No event says that a verification has lasted too long for a validator.
                 let again = (policy.role == Role::Validator && matches!(handling, Handling::Repairing))
@@ -265,7 +268,9 @@ impl Outages {
                     continue;
                 };
                 let is_overdue = outage.is_overdue(patience, now);
-                if outage.progresses && another_serves {
+                let is_drained =
+                    is_standby && target.is_none_or(|target| target.pod.terminating || target.pod.node.is_none());
+                if is_drained || (outage.progresses && another_serves) {
                     outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
                 } else if is_overdue || is_hopeless {
                     due.push(replica.clone());

@@ -9,11 +9,10 @@ use crate::{
     health::HealthState,
     plan::{
         Decision, Facts, FleetFacts, Hours, OwnFacts,
-        ledger::{self, Ask, Claim},
+        ledger::{self, Allowance, Ask, Claim},
         propose,
     },
     pod::Place,
-    policy::Step,
     signal::Now,
     snapshot::{Live, PodFacts, PolicySnapshot, TargetSnapshot},
 };
@@ -83,6 +82,7 @@ impl<'a> DecisionContext<'a> {
             installation: self.installation,
             target: &target.facts,
             fleet: self.census.others(target),
+            results: &self.snapshot.results,
             chain: &target.chain,
             joined: &target.joined,
             live,
@@ -121,7 +121,12 @@ impl PolicySnapshot {
         within: u64,
         now: Now,
     ) -> Ask<'a> {
-        let target = self.targets.iter().find(|target| target.facts.slot == claim.slot);
+        let own = self.targets.iter().filter(|target| target.facts.slot == claim.slot);
+        let target = own.min_by_key(|target| target.pod.terminating);
+        let results = (&self.results, self.targets.len().try_into().unwrap_or(u32::MAX));
+        let allow = |target: &'a TargetSnapshot| {
+            Allowance::of(claim.step, &target.facts, (&self.policy, &self.network), results, now)
+        };
         Ask {
             installation,
             policy: &self.policy,
@@ -133,8 +138,7 @@ impl PolicySnapshot {
             step: claim.step,
             services: Vec::new(),
             simulated: false,
-            is_free: claim.step == Step::Restart && target.is_some_and(|target| target.facts.only_reconnects),
-            outranked: Vec::new(),
+            allowance: target.map(allow).unwrap_or_default(),
             long_health: target.and_then(|target| target.facts.long_health(&self.policy, now)),
             // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
             deadline: now.server.plus(2 * within),

@@ -10,15 +10,16 @@ use super::{
 use crate::{
     health::HealthState,
     pod::Place,
-    signal::Server,
-    snapshot::{Blocked, PodFacts},
+    signal::{Server, words::span},
+    snapshot::{Blocked, PodFacts, time_of_relapse},
 };
 
 /// What was tried on this slot in this incident: a fresh record after long health.
 pub fn current_record(facts: &Facts<'_>) -> SlotRecord {
     let record = ledger::record(facts.ledger, &facts.policy.id.uid, &facts.target.slot, facts.simulated());
     let long_health = facts.target.long_health(facts.policy, facts.now);
-    ledger::in_this_incident(record, long_health, facts.now.server)
+    let record = ledger::in_this_incident(record, long_health, facts.now.server);
+    ledger::give_back_restarts(record, facts.policy, facts.allowance(Step::Restart).long_work_at, facts.now.server)
 }
 
 /// A dry run changes nothing, but gets the time that the step would have had: otherwise every step would follow at once.
@@ -59,6 +60,19 @@ pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
             )
             .filter(|_| only_if_helped && in_vain)
         })
+        .or_else(|| has_returned_at_once(facts))
+}
+
+fn has_returned_at_once(facts: &Facts<'_>) -> Option<Blocked> {
+    let past = &facts.target.past;
+    let is_exempt = past.is_standby || facts.target.by_hand || facts.policy.written.attempts;
+    past.work_since_restart.filter(|work| {
+        *work < time_of_relapse(facts.policy.role) && !is_exempt && current_record(facts).restarts > 0
+    })?;
+    Blocked::because(format!(
+        "the fault was back within {} of the last restart",
+        span(time_of_relapse(facts.policy.role))
+    ))
 }
 
 /// If the standby of a relayer fails like its primary, neither the way back nor another restart helps.
@@ -85,8 +99,12 @@ pub(crate) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
     if let Some(held) = dry_run_wait(facts) {
         return Some(held);
     }
-    held_until(facts, tries.rests_until()?, |left| {
-        let most = if step.disrupts() { format!(" of {}", tries.attempts) } else { String::new() };
+    held_until(facts, tries.rests_until().filter(|_| !facts.allowance(step).skips_cooldown)?, |left| {
+        let most = if step.disrupts() && tries.attempts < u32::MAX {
+            format!(" of {}", tries.attempts)
+        } else {
+            String::new()
+        };
         format!("cooldown after {} {}{most}: {left} s left", step.name(), tries.done)
     })
 }

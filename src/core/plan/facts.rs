@@ -3,12 +3,15 @@
 use mainstay_resources::NetworkLedgerSpec;
 use serde::{Deserialize, Serialize};
 
-use super::ledger::budget::Spending;
+use super::{
+    Step,
+    ledger::{Allowance, budget::Spending},
+};
 use crate::{
     health::Finding,
     policy::{NetworkPlan, Policy},
     signal::{Mono, Now},
-    snapshot::{ChainFacts, JoinedFacts, Live, TargetFacts},
+    snapshot::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
 };
 
 #[derive(Clone, Debug)]
@@ -21,6 +24,7 @@ pub struct Facts<'a> {
     pub installation: &'a str,
     pub target: &'a TargetFacts,
     pub fleet: FleetFacts,
+    pub results: &'a Results,
     pub chain: &'a ChainFacts,
     /// The other networks that the target depends on.
     pub joined: &'a [JoinedFacts],
@@ -108,8 +112,13 @@ impl Hours {
 }
 
 impl Facts<'_> {
-    pub fn spending(&self) -> Spending<'_> {
+    pub fn allowance(&self, step: Step) -> Allowance<'_> {
+        Allowance::of(step, self.target, (self.policy, self.network), (self.results, self.fleet.targets), self.now)
+    }
+
+    pub fn spending(&self, step: Step) -> Spending<'_> {
         Spending {
+            allowance: self.allowance(step),
             ledger: self.ledger,
             policy: self.policy,
             of_network: &self.network.budget,

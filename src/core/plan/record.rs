@@ -4,11 +4,14 @@
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, PolicyRef, RemediationRef, policy::Severity};
 use serde::{Deserialize, Serialize};
 
-use super::{Decision, Facts, FleetFacts, GuardResult, Hours, OwnFacts, Step, guards::checks::repairs, propose};
+use super::{
+    Decision, Facts, FleetFacts, GuardResult, Hours, OwnFacts, Step, guards::checks::repairs,
+    ledger::budget::stands_for, propose,
+};
 use crate::{
     policy::{NetworkPlan, Policy},
     signal::{Now, Server, text::first_bytes},
-    snapshot::{ChainFacts, JoinedFacts, Live, TargetFacts},
+    snapshot::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
 };
 
 /// The longest record (bytes), as in the schema of the journal.
@@ -24,6 +27,9 @@ pub struct Record {
     pub guards: Vec<GuardResult>,
     pub target: TargetFacts,
     pub fleet: FleetFacts,
+    /// Those of the actions in `ledger`.
+    #[serde(default, skip_serializing_if = "Results::is_empty")]
+    pub results: Results,
     pub chain: ChainFacts,
     pub joined: Vec<JoinedFacts>,
     pub live: Live,
@@ -56,6 +62,7 @@ pub(super) fn write_down(facts: &Facts<'_>, step: Step, guards: &[GuardResult]) 
         guards: guards.to_vec(),
         target: facts.target.clone(),
         fleet: facts.fleet,
+        results: Results::new(),
         chain: facts.chain.clone(),
         joined: facts.joined.to_vec(),
         live: facts.live.clone(),
@@ -78,6 +85,14 @@ pub(super) fn write_down(facts: &Facts<'_>, step: Step, guards: &[GuardResult]) 
                 finding.firing && (finding.severity >= Severity::Critical || finding.signal.is_some_and(no_help))
             });
         }
+        // The restarts of a large fleet have not blocked this step, and would take more room than all else.
+        if sentence != usize::MAX && !facts.policy.written.budget && step != Step::Page {
+            let (replica, ledger) = (stands_for(&facts.target.slot), &mut record.ledger);
+            ledger.actions.retain(|action| action.slot == replica);
+            ledger.seats.retain(|lock| lock.slot == facts.target.slot);
+        }
+        let actions = record.ledger.actions.iter().map(|action| &action.remediation);
+        record.results = actions.filter_map(|uid| Some((uid.clone(), *facts.results.get(uid)?))).collect();
         // Plain data with string keys cannot fail to serialize, and an empty record must not prevent a repair.
         let text = serde_json::to_string(&record).unwrap_or_default();
         if text.len() <= MOST {
@@ -149,6 +164,7 @@ impl Record {
             installation: &self.installation,
             target: &self.target,
             fleet: self.fleet,
+            results: &self.results,
             chain: &self.chain,
             joined: &self.joined,
             live: &self.live,

@@ -40,6 +40,7 @@ pub struct Given {
     pub ledger: NetworkLedgerSpec,
     pub target: TargetFacts,
     pub fleet: FleetFacts,
+    pub results: crate::snapshot::Results,
     pub chain: ChainFacts,
     pub joined: Vec<JoinedFacts>,
     pub live: Live,
@@ -55,6 +56,7 @@ pub fn facts() -> Given {
         policy: policy(),
         network: network(),
         ledger: NetworkLedgerSpec::default(),
+        results: crate::snapshot::Results::new(),
         target: TargetFacts {
             slot: SLOT.into(),
             pod: SLOT.into(),
@@ -77,6 +79,7 @@ pub fn facts() -> Given {
             never_healthy: false,
             restart_has_failed: false,
             only_reconnects: false,
+            past: crate::snapshot::PastFacts::default(),
             outranks: Vec::new(),
             restart_obstacle: None,
             quorum: None,
@@ -192,6 +195,7 @@ pub fn network() -> NetworkPlan {
         client: None,
         stalled_after: 120 * SECOND,
         max_concurrent: 1,
+        has_own_max_concurrent: false,
         budget: Vec::new(),
         upgrades: true,
         declared: Vec::new(),
@@ -284,6 +288,7 @@ impl Given {
     pub fn budget(mut self, budget: &[(u32, u64)]) -> Self {
         self.policy.limits.budget =
             budget.iter().map(|(actions, per)| BudgetLimit { actions: *actions, per: *per }).collect();
+        self.policy.written.budget = true;
         self
     }
 
@@ -362,6 +367,7 @@ impl Given {
             installation: US,
             target: &self.target,
             fleet: self.fleet,
+            results: &self.results,
             chain: &self.chain,
             joined: &self.joined,
             live: &self.live,

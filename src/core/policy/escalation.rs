@@ -134,6 +134,11 @@ pub struct FailoverStep {
     pub cooldown: u64,
 }
 
+impl FailoverStep {
+    /// The default of `attempts`: a group never stands beside a fit standby. Its budget ends a switching to and fro.
+    pub const UNLIMITED: u32 = u32::MAX;
+}
+
 impl Escalation {
     /// The kubelet restarts a container that crashes, so only the further steps can help.
     pub const fn may_end_crashes(&self, may_need_repair: bool) -> bool {
@@ -265,8 +270,8 @@ fn failover(written: &Failover, signs: bool) -> Result<FailoverStep, Problem> {
         group: written.group.clone(),
         first: written.first,
         within: written.within.map_or(FAILOVER_WITHIN, Duration::as_millis),
-        attempts: count(written.attempts, 1, 1, "spec.remediation.failover.attempts")?,
-        cooldown: written.cooldown.map_or(HOUR, Duration::as_millis),
+        attempts: count(written.attempts, FailoverStep::UNLIMITED, 1, "spec.remediation.failover.attempts")?,
+        cooldown: written.cooldown.map_or(0, Duration::as_millis),
     })
 }
 

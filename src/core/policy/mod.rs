@@ -18,6 +18,7 @@ mod validate;
 mod validate_sources;
 mod window;
 pub mod words;
+mod written;
 
 pub use client::{ClientPlan, Counter, LabelValue, MetricQuery, Request, Term, WorkMetrics, fill_in_height};
 pub use duties::DutyLimits;
@@ -108,8 +109,21 @@ pub struct Written {
     pub silence_rule: bool,
     pub head_rules: bool,
     pub signature_rule: bool,
-    pub restart_limits: bool,
+    /// `attempts`, `onlyIfHelped` or `newIncidentAfter`.
+    pub attempts: bool,
+    /// `cooldown` or `backoff`.
+    pub cooldown: bool,
+    pub budget: bool,
+    pub budget_per_target: bool,
+    pub storm: bool,
+    pub max_concurrent: bool,
     pub warm_up: bool,
+}
+
+impl Written {
+    pub const fn has_no_restart_limit(self) -> bool {
+        !(self.attempts || self.cooldown || self.budget || self.budget_per_target || self.storm)
+    }
 }
 
 /// A line by which the policy recognises a cause.

@@ -42,6 +42,9 @@ pub struct NetworkPlan {
     pub stalled_after: u64,
     /// Maximum number of disruptive actions at the same time, over all policies.
     pub max_concurrent: u32,
+    /// Whether its author has chosen that number, which then also holds for pods that do no work.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_own_max_concurrent: bool,
     /// Maximum numbers of actions per period, over all policies.
     #[serde(default)]
     pub budget: Vec<BudgetLimit>,
@@ -127,6 +130,14 @@ fn validate_client(written: &ClientSpec, family: Family) -> Result<Arc<ClientPla
     Ok(client)
 }
 
+/// The API server fills in the default, so only the manifest that `kubectl apply` and Argo CD keep shows a written one.
+fn has_own_max_concurrent(network: &Network) -> bool {
+    let annotations = network.metadata.annotations.as_ref();
+    let applied = annotations.and_then(|all| all.get("kubectl.kubernetes.io/last-applied-configuration"));
+    let applied = applied.and_then(|text| serde_json::from_str::<serde_json::Value>(text).ok());
+    network.spec.max_concurrent != 1 || applied.is_some_and(|applied| !applied["spec"]["maxConcurrent"].is_null())
+}
+
 fn is_plain(url: &str) -> bool {
     let rest = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://"));
     rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with('/') && !rest.contains(['@', '?', '#']))
@@ -188,7 +199,36 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         budget: budget.collect::<Result<_, NetworkProblem>>()?,
         upgrades: spec.upgrades == Upgrades::FromChain,
         declared: Declared::all_of(spec),
+        has_own_max_concurrent: has_own_max_concurrent(network),
         max_concurrent: u32::try_from(spec.max_concurrent).map_err(|_| NetworkProblem::MaxConcurrent)?,
     };
     Ok(plan.with_block_time(block_time))
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_resources::DecodeStrictly;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn max_concurrent_is_written_unless_the_api_server_has_filled_it_in() {
+        for (stored, applied, is_written) in [
+            (1, json!({}), false),
+            (1, json!({"maxConcurrent": 1}), true),
+            (0, json!({}), true),
+            (2, json!({}), true),
+        ] {
+            let annotations =
+                json!({"kubectl.kubernetes.io/last-applied-configuration": json!({"spec": applied}).to_string()});
+            let network = json!({"apiVersion": "", "kind": "Network", "metadata": {"name": "a", "annotations": annotations},
+                "spec": {"family": "CometBFT", "chainId": "x", "allowedNamespaces": ["n"], "maxConcurrent": stored}});
+            assert_eq!(
+                has_own_max_concurrent(&Network::decode_strictly(network).unwrap()),
+                is_written,
+                "{applied}"
+            );
+        }
+    }
 }

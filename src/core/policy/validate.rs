@@ -10,7 +10,7 @@ use mainstay_resources::{
 
 use super::{
     BudgetLimit, ChainKind, Condition, Limit, Limits, OwnLine, Policy, Rule, Selector, Source, SourceKind,
-    StormLimit, Trigger, Window, Written, escalation::escalation, preset, selector::Term, validate_sources,
+    StormLimit, Trigger, Window, escalation::escalation, preset, selector::Term, validate_sources, written,
 };
 use crate::signal::{Signal, Unit, text::line};
 
@@ -45,14 +45,23 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let sources = base.sources;
     let usual_rules: Vec<_> = base.rules.into_iter().map(|(rule, _)| rule).collect();
     let rules = rules(&spec.rules, usual_rules.clone(), &sources)?;
-    let written = find_written(spec, [&rules, &usual_rules]);
-    let escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
+    let usual_restart = base.escalation.restart;
+    let mut escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
+    if let Some(failover) = escalation.failover.as_mut().filter(|_| written::has_printed_cooldown(spec)) {
+        failover.cooldown = 0;
+    }
     let mut usual_limits = base.limits;
     if escalation.fails_over_first() {
         // The restart of the former signer follows each failover, and the other member may fail next.
         usual_limits.budget.iter_mut().for_each(|budget| budget.actions = 2 * budget.actions.max(2));
     }
-    let limits = limits(&spec.guard, usual_limits)?;
+    let limits = limits(&spec.guard, usual_limits.clone())?;
+    let written = written::find(
+        object,
+        [&rules, &usual_rules],
+        [escalation.restart, usual_restart],
+        [&limits, &usual_limits],
+    );
     for source in &sources {
         if source.every + source.timeout > limits.evidence_max_age {
             return Err(Problem::new(
@@ -353,28 +362,4 @@ pub(super) fn count(written: Option<i32>, base: u32, least: u32, place: &str) ->
             .filter(|number| *number >= least)
             .ok_or_else(|| Problem::new(place, format!("write a whole number of at least {least}")))
     })
-}
-
-/// `rules`: those of the policy and of its preset. A copy of the preset's rule, as `explain` prints it, is still the preset's.
-fn find_written(spec: &mainstay_resources::NodeHealthPolicySpec, rules: [&[Rule]; 2]) -> Written {
-    let has_rule = |name: &str| {
-        let [own, usual] = rules.map(|rules| rules.iter().find(|rule| rule.name == name));
-        own != usual
-    };
-    // Only a restart after a switch of the upstream depends on who has set the limits.
-    let has_upstream =
-        spec.needs.iter().any(|need| need.matching == mainstay_resources::policy::Matching::Serving);
-    let (restart, guard) = (spec.remediation.as_ref().and_then(|steps| steps.restart.as_ref()), &spec.guard);
-    Written {
-        silence_rule: has_rule("preset/silent"),
-        head_rules: has_rule("preset/stalled") || has_rule("preset/behind"),
-        signature_rule: has_rule("preset/unsigned"),
-        restart_limits: has_upstream
-            && (restart
-                .is_some_and(|step| step.attempts.is_some() || step.cooldown.is_some() || step.backoff.is_some())
-                || guard.budget.is_some()
-                || guard.budget_per_target.is_some()
-                || guard.storm.is_some()),
-        warm_up: has_upstream && guard.warm_up.is_some(),
-    }
 }

@@ -6,6 +6,7 @@ mod overload;
 mod policy;
 mod releases;
 mod repairs;
+mod results;
 mod target;
 
 pub use live::{
@@ -15,6 +16,9 @@ pub use network::{NetworkSnapshot, OwnHalt};
 pub use policy::{GroupView, Peers, PolicySnapshot, TargetSnapshot};
 pub use releases::{Rollout, RolloutState, UpgradeFacts, UpgradeStop};
 pub use repairs::{Claim, Inspection, Machine, RepairFacts, VolumeSnapshot};
+pub use results::{
+    PastFacts, RECURRING, Recurrence, Results, StepResult, Trial, time_of_relapse, time_to_have_helped,
+};
 pub use target::{
     Blocked, ChainFacts, Dependency, EphemeralData, JoinedFacts, OutageFacts, Pace, Plan, QuorumFacts, Start,
     SyncFacts, TargetFacts, Trigger,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::{ChainFacts, Inspection, JoinedFacts, Live, Rollout, TargetFacts, UpgradeFacts};
+use super::{ChainFacts, Inspection, JoinedFacts, Live, Recurrence, Results, Rollout, TargetFacts, UpgradeFacts};
 use crate::{
     cause::LoggedCause,
     pod::PodView,
@@ -19,6 +19,7 @@ pub struct PolicySnapshot {
     pub targets: Vec<TargetSnapshot>,
     /// How many more targets there are than a while ago.
     pub new_targets: u32,
+    pub results: Results,
     /// Its failover group, if it fails over first.
     pub group: Option<GroupView>,
     /// For the step `dialPeers`.
@@ -66,6 +67,7 @@ pub struct TargetSnapshot {
     pub logged: Option<LoggedCause>,
     pub inspection: Option<Arc<Inspection>>,
     pub upgrade: UpgradeFacts,
+    pub recurrence: Option<Recurrence>,
     /// The state of its pod according to the cache.
     pub live: Live,
     /// The chain according to the other voters.
@@ -87,7 +89,7 @@ pub struct GroupView {
     pub signer: Option<String>,
     pub epoch: i64,
     pub has_ready_standby: bool,
-    /// The active signer signs only above this height.
+    /// The active signer signs only above this height. It rises within a term if its process is killed.
     pub floor: u64,
 }
 

@@ -3,6 +3,7 @@
 use mainstay_resources::{Action, reported::Cause};
 use serde::{Deserialize, Serialize};
 
+use super::PastFacts;
 use crate::{
     cause::{Diagnosis, Effect},
     health::TargetHealth,
@@ -52,7 +53,9 @@ pub struct TargetFacts {
     /// Whether its restart only ends its connections to a former upstream, and so is no attempt to repair it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_reconnects: bool,
-    /// The remediations (uids) whose concurrency lock it may take over.
+    #[serde(default, skip_serializing_if = "PastFacts::is_empty")]
+    pub past: PastFacts,
+    /// The remediations (uids) whose concurrency lock it does not wait for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outranks: Vec<String>,
     /// When it was first seen with this uid.

@@ -368,12 +368,16 @@ impl<'a> Fleet<'a> {
             let pod =
                 Pod { uid, name, machine, is_deleted: false, is_in_service: false, is_upstream: false, instance };
             for index in self.containers_of(index) {
+                let had_lost_upstream = super::connections::has_lost_upstream(self.drill, &self.nodes, index);
                 let node = &mut self.nodes[index];
                 node.faults
                     .retain(|of| !of.event.fault.is_of_the_machine() && of.event.fault != Fault::Terminating {});
                 node.stop();
+                (node.reconnects_at, node.has_lost_upstream) = (None, false);
                 let Some(former) = node.pod.replace(pod.clone()) else { continue };
-                let ended_a_fault = self.note_restart(index, at.now) | (moves && self.repair(index, Repair::Move));
+                let ended_a_fault = had_lost_upstream
+                    | self.note_restart(index, at.now)
+                    | (moves && self.repair(index, Repair::Move));
                 changes.push(if former.instance == listed.instance {
                     Change::PodReplaced { node: index, ended_a_fault: ended_a_fault || is_lost }
                 } else {

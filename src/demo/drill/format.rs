@@ -378,13 +378,16 @@ impl Workload {
                 || self.args.iter().any(|flag| flag.contains("sequencer.enabled")))
     }
 
+    fn find_need(&self, other: &Self) -> Option<&Value> {
+        self.policy.get("needs")?.as_array()?.iter().find(|need| need["policy"] == other.name)
+    }
+
     pub fn needs(&self, other: &Self) -> bool {
-        self.policy
-            .get("needs")
-            .and_then(Value::as_array)
-            .into_iter()
-            .flatten()
-            .any(|need| need["policy"] == other.name)
+        self.find_need(other).is_some()
+    }
+
+    pub fn pairs_by_ordinal_with(&self, other: &Self) -> bool {
+        self.find_need(other).is_some_and(|need| need["match"] == "SameOrdinal")
     }
 
     pub fn data_sources(&self) -> impl Iterator<Item = &Value> {

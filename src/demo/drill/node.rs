@@ -103,6 +103,11 @@ pub(super) struct Node<'a> {
     pub excess: u8,
     /// Its own pod and that of its upstream (uids), while they are connected.
     pub connection: Option<(String, String)>,
+    /// When a relayer notices that the pod of its connection is gone.
+    pub reconnects_at: Option<u64>,
+    /// Kept while it has no connection.
+    pub has_lost_upstream: bool,
+
     /// Whether it is a beacon node whose execution client has not verified its head.
     pub is_optimistic: bool,
     /// Whether it is the execution client of an op-node.
@@ -156,6 +161,9 @@ impl<'a> Node<'a> {
             faults,
             excess,
             connection: None,
+            reconnects_at: None,
+            has_lost_upstream: false,
+
             is_optimistic: false,
             is_op_geth: false,
             lost_blocks: None,

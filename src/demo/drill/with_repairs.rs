@@ -67,6 +67,14 @@ impl Drill {
         for step in policy.escalation.steps() {
             (step.spec().write_settings)(&policy.escalation, &mut steps);
         }
+        // In writing, the limits of the preset would count every restart.
+        if let Some(restart) = steps["restart"].as_object_mut() {
+            let is_limit = |field: &str| ["attempts", "onlyIfHelped", "cooldown", "backoff"].contains(&field);
+            restart.retain(|field, _| {
+                !is_limit(field) || workload.step("restart").is_some_and(|own| own.get(field).is_some())
+            });
+        }
+        steps.as_object_mut().into_iter().for_each(|steps| steps.retain(|_, step| !step.is_null()));
         workload.policy.insert("remediation".into(), steps);
     }
 }

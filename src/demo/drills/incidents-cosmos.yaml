@@ -135,7 +135,7 @@ name: horcrux-invalid-combined-signature
 about: A validator with a threshold signer misses hundreds of blocks in a row, until two of three cosigners are restarted.
 source: https://github.com/amygdala-labs/horcrux/issues/255
 # Left out: horcrux's metrics. Only a cosigner logs that the combined signature is not valid, and it has no fault here.
-# Its repair takes `needs`, and a larger budget than the preset's one restart of a signer in an hour.
+# Its repair takes the restart of members of a threshold that look well.
 network: {family: CometBFT, references: 2}
 workloads:
 - {name: validator, role: Validator}
@@ -175,7 +175,7 @@ workloads:
 - {name: signer, role: Signer}
 events:
 - {fault: missesDuties, targets: [validator-0], log: "signed PreCommit:<nil>", endedBy: [restart], returnsAfter: 10m}
-expect: alert
+expect: repair
 causes: [Stalled, Key]
 for: 1h
 ---

@@ -168,7 +168,7 @@ causes: [DataCorrupt, WrongState]
 name: teku-validators-blocked-by-fallback
 about: A sick fallback beacon node blocks two validator clients, until a person restarts them.
 source: https://research.lido.fi/t/post-mortem-stakely-june-16-2025-incident/10366
-# Left out: the fallback node. The preset's budget allows the second restart only after an hour.
+# Left out: the fallback node.
 network: {family: EthereumConsensus, references: 2}
 workloads:
 - {name: validators, role: Validator, client: teku, pods: 2}

@@ -49,8 +49,7 @@ workloads:
 - {name: full-nodes, pods: 5, startsIn: 5s}
 events:
 - {fault: hung, targets: [full-nodes], endedBy: [restart]}
-# The presets' budget is smaller than five restarts.
-expect: alert
+expect: repair
 causes: [Hung]
 ---
 name: scenario-cut

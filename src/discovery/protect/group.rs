@@ -228,7 +228,7 @@ impl<'a> Group<'a> {
             ("", binding),
             ("", validator.describe(OWN, "FailoverGroup", name, group)),
             (
-                "A fault costs a failover and a restart. The budget allows three faults an hour, and five a day.",
+                "A fault costs a failover and a restart. Only those that do not help count against the budget.",
                 with_spec(OWN, "NodeHealthPolicy", policy),
             ),
             (
@@ -264,14 +264,14 @@ impl<'a> Group<'a> {
     fn describe_policy(&self, source: &Value) -> Value {
         let former = find_policy(self.validator).map_or(&Value::Null, |policy| &policy["spec"]);
         let keep = |from: &Value| Value::Object(from.as_object().cloned().unwrap_or_default());
-        let (mut spec, mut steps, mut guard) =
-            (keep(former), keep(&former["remediation"]), keep(&former["guard"]));
+        let (mut spec, mut steps) = (keep(former), keep(&former["remediation"]));
         // A handover of Ethereum keys pauses them for longer than a restart takes.
         let is_quick = self.validator.software == Software::CometBft;
         (steps["restart"], steps["page"]) = (keep(&steps["restart"]), keep(&steps["page"]));
-        steps["failover"] = json!({"group": self.validator.name, "first": is_quick, "cooldown": "10m"});
-        guard["budget"] = json!([{"actions": 6, "per": "1h"}, {"actions": 10, "per": "24h"}]);
-        (spec["remediation"], spec["guard"], spec["selector"]) = (steps, guard, self.selector());
+        steps["failover"] = json!({"group": self.validator.name, "first": is_quick});
+        (spec["remediation"], spec["selector"]) = (steps, self.selector());
+        // A budget for one pod would also count the failovers.
+        spec.get_mut("guard").and_then(Value::as_object_mut).map(|guard| guard.remove("budget"));
         (spec["network"], spec["role"], spec["mode"]) =
             (self.network["metadata"]["name"].clone(), json!("Validator"), json!("Enforce"));
         if items(&spec["telemetry"]).is_empty() {

@@ -5,7 +5,7 @@ use mainstay_core::policy::{
     preset,
     words::{duration, threshold},
 };
-use mainstay_resources::{GROUP, NodeHealthPolicy, VERSION, policy::Guard};
+use mainstay_resources::{FILLED_DEFAULTS, GROUP, NodeHealthPolicy, VERSION, policy::Guard};
 use serde_json::{Value, json};
 
 pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
@@ -43,7 +43,8 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     for step in escalation.steps() {
         (step.spec().write_settings)(escalation, &mut remediation);
     }
-    let mut metadata = json!({"name": id.name});
+    let mut metadata =
+        json!({"name": id.name, "annotations": {FILLED_DEFAULTS: policy.written.list_unwritten_limits()}});
     if !id.namespace.is_empty() {
         metadata["namespace"] = json!(id.namespace);
     }
@@ -63,7 +64,6 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     });
     if !needs.is_empty() {
         spec["needs"] = json!(needs);
-        remove_unwritten_limits(&mut spec, policy);
     }
     if let Some(client) = &object.spec.client {
         spec["client"] = json!(client);
@@ -92,22 +92,6 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         "metadata": metadata,
         "spec": spec,
     })
-}
-
-/// A restart after a switch of the upstream is free of the preset's limits, and would not be of the same ones in writing.
-fn remove_unwritten_limits(spec: &mut Value, policy: &Policy) {
-    let written = policy.written;
-    let has_upstream =
-        policy.needs.iter().any(|need| need.matching == mainstay_resources::policy::Matching::Serving);
-    for (is_written, part, fields) in [
-        (written.restart_limits, "/remediation/restart", &["attempts", "cooldown", "backoff"][..]),
-        (written.restart_limits, "/guard", &["budget", "budgetPerTarget", "storm"]),
-        (written.warm_up, "/guard", &["warmUp"]),
-    ] {
-        if let Some(Value::Object(part)) = spec.pointer_mut(part).filter(|_| has_upstream && !is_written) {
-            part.retain(|field, _| !fields.contains(&field.as_str()));
-        }
-    }
 }
 
 pub fn source(source: &Source) -> Value {

@@ -144,10 +144,16 @@ impl Page {
             }
         };
         self.from(&share, written.min_healthy.is_some(), "medik8s' node health check: 51%");
-        let at_once = format!("at most {} at once (0: no automatic action)", actions(limits.max_concurrent));
+        let but = if policy.written.max_concurrent {
+            " (0: no automatic action)"
+        } else {
+            "; pods that do no work follow a trial restart together"
+        };
+        let at_once = format!("at most {} at once{but}", actions(limits.max_concurrent));
         self.line(&at_once, written.max_concurrent.is_some());
         for limit in &limits.budget {
-            let budget = format!("at most {} in {}", actions(limit.actions), duration(limit.per));
+            let which = if policy.written.budget { "" } else { ", not counting those that have helped" };
+            let budget = format!("at most {} in {}{which}", actions(limit.actions), duration(limit.per));
             self.from(
                 &budget,
                 written.budget.is_some(),

@@ -50,12 +50,16 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
             .filter(|_| status.phase.as_deref() == Some(GroupPhase::Active.name()));
         let identity =
             status.identity.as_ref().and_then(|name| ctx.stores.failover.as_ref()?.identities.get("", name));
+        let key = Key { namespace: policy.id.namespace.clone(), name: step.group.clone() };
+        let seen = ctx.known.signing_floors().get(&key).copied();
+        let seen = seen.filter(|(epoch, _)| status.epoch == i64::try_from(*epoch).ok()).map(|(_, floor)| floor);
         GroupView {
             signer: signer.and_then(|member| member.pod.clone()),
             epoch: status.epoch.unwrap_or(0),
             floor: at_arbiter
                 .or(identity)
                 .and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok())
+                .max(seen)
                 .unwrap_or(0),
             has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
         }

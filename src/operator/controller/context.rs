@@ -200,6 +200,7 @@ pub struct Known {
     found_ports: Mutex<FoundPorts>,
     evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
+    signing_floors: Mutex<BTreeMap<Key, (u64, u64)>>,
     pub(super) reads: super::shared_reads::SharedReads,
     pub(super) live_checks: super::live_checks::LiveChecks,
     pub(super) commits: super::recent_commits::RecentCommits,
@@ -218,6 +219,11 @@ impl Known {
     /// By policy: when the numbers in its status were last made current.
     pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
         self.written_at.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// By failover group: its signing term, and the height above which its active signer signs.
+    pub fn signing_floors(&self) -> MutexGuard<'_, BTreeMap<Key, (u64, u64)>> {
+        self.signing_floors.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.

@@ -376,8 +376,7 @@ fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, 
         let known = locks.any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
         let waits = match entry.phase() {
             Phase::Pending => true,
-            // Its lock may have gone to a validator, and its siblings wait all the same.
-            Phase::Verifying => step == Step::Restart,
+
             // A rotation that waits for approval does not block others.
             Phase::AwaitingApproval => !step.is_a_rotation(),
             _ => false,

@@ -179,13 +179,7 @@ impl<'a> RunningRemediation<'a> {
             ctx.now(),
         );
         let journal = ctx.stores.remediations.list();
-        let target = snapshot.targets.iter().find(|target| target.facts.uid == spec.target.uid);
-        let outranked = journal.iter().filter_map(|other| {
-            let uid = target?.facts.outranks.iter().find(|uid| other.metadata.uid.as_ref() == Some(uid))?;
-            Some((uid.clone(), acted_at(other)?.plus(CLOCK_RESOLUTION)))
-        });
-        let ask =
-            ledger::Ask { services: self.services.clone(), simulated, outranked: outranked.collect(), ..ask };
+        let ask = ledger::Ask { services: self.services.clone(), simulated, ..ask };
         let take = |record: &NetworkLedgerSpec| {
             ledger::take(&ledger::inherit_actions(record.clone(), &snapshot.policy.id, &journal), &ask)
         };

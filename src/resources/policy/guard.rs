@@ -17,7 +17,8 @@ pub struct Guard {
     /// Mainstay can act in a small set whose other targets are healthy; a whole number is never reduced. Unknown and
     /// opted-out targets count in n.
     pub min_healthy: Option<HealthyShare>,
-    /// Maximum number of concurrent disruptive actions of this policy. 0: no automatic action.
+    /// Maximum number of concurrent disruptive actions of this policy. 0: no automatic action. Default: 1, but pods that do no
+    /// work follow a successful trial restart together.
     #[schemars(range(min = 0, max = 1000))]
     pub max_concurrent: Option<i32>,
     /// How long a target must be healthy before its next breach counts as a new incident, in which all attempts are
@@ -29,7 +30,8 @@ pub struct Guard {
     pub duties: Option<DutyGuard>,
     /// The targets are members of one quorum: one that takes part is restarted only if the threshold holds without it.
     pub quorum: Option<QuorumGuard>,
-    /// Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action.
+    /// Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action. Default: the preset's,
+    /// which counts only actions that have not helped.
     #[schemars(length(max = 4))]
     pub budget: Option<Vec<Budget>>,
     /// Maximum number of actions on one target per time, in addition to the policy's budget.

@@ -91,7 +91,7 @@ pub struct Restart {
     /// A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for two minutes. Any
     /// other pod keeps its own, and so does a member of a failover group. Default: none.
     pub grace_if_hung: Option<Duration>,
-    /// Maximum number of restarts in one incident. Default: the preset's.
+    /// Maximum number of restarts in one incident. Default: the preset's, which a replica gets back after some minutes of work.
     #[schemars(range(min = 1, max = 10))]
     pub attempts: Option<i32>,
     /// Restart again only if the node was healthy after the last restart. Default: true, unless `attempts` is set.
@@ -99,7 +99,7 @@ pub struct Restart {
     /// If all full nodes stand while the references advance, restart one as a trial, and the others only if that has helped.
     /// Default: false.
     pub trial_if_all_stand: Option<bool>,
-    /// Minimum time between two restarts of one replica. Default: the preset's.
+    /// Minimum time between two restarts of one replica. Default: the preset's, which ends after a few minutes of work.
     pub cooldown: Option<Duration>,
     /// How the cooldown grows with every restart of an incident. Default: the preset's.
     pub backoff: Option<Backoff>,
@@ -140,10 +140,10 @@ pub struct Failover {
     pub first: bool,
     /// Time from the order to the takeover by another member. Default: 2m.
     pub within: Option<Duration>,
-    /// Maximum number of failovers in one incident. Default: 1.
+    /// Maximum number of failovers in one incident. Default: as many as the budget allows.
     #[schemars(range(min = 1, max = 5))]
     pub attempts: Option<i32>,
-    /// Minimum time between two failovers away from one replica. Default: 1h.
+    /// Minimum time between two failovers away from one replica. Default: none.
     pub cooldown: Option<Duration>,
 }
 

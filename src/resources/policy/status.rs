@@ -54,7 +54,7 @@ pub struct NodeHealthPolicyStatus {
     pub former_images: Vec<FormerImage>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
-    /// `VolumesLeft`, `RunningOut`, `Forecast` and `Anomalous`.
+    /// `VolumesLeft`, `RunningOut`, `Recurring`, `Forecast` and `Anomalous`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,

@@ -72,7 +72,11 @@ async fn check_warns_of_each_change_that_makes_the_group_slower() {
         ("first: true", "first: false", "slower than a restart"),
         ("restart: {}, ", "", "hangs stays so"),
         ("window: 20", "window: 200", "up to 20 minutes"),
-        ("actions: 6", "actions: 2", "fit standby would wait"),
+        (
+            "  mode: Enforce\n",
+            "  mode: Enforce\n  guard: {budget: [{actions: 2, per: 1h}]}\n",
+            "fit standby would wait",
+        ),
     ] {
         check(&printed.replace(from, to)).await.assert_prints(0, warning);
         assert!(unchanged.code == Some(0) && !unchanged.stdout.contains(warning), "{unchanged:?}");

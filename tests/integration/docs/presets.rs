@@ -19,6 +19,8 @@ const INTRODUCTION: &str = "# Presets
 
 Generated from the code. A policy takes every value that it does not write from the preset of its `role` and of its Network's
 `family`. `mainstay explain` shows the result for one policy. Thresholds in blocks grow on chains with a short `blockTime`.
+Attempts, cooldowns and budgets that it does not write [count only what has not helped](guards.md#what-counts-against-a-limit).
+
 
 To change a rule, write one with the same name into `spec.rules`; `disabled: true` switches it off. A rule counts only if a source
 of the policy reports its [signal](signals/catalogue.md). Its severity says what follows when it fires:

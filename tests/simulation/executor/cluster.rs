@@ -232,12 +232,16 @@ impl Cluster {
             of_network: &[],
             slot: SLOT,
             simulated: self.simulated,
+            allowance: ledger::Allowance::default(),
         };
         first(&[
             (tries.is_some_and(|tries| tries.used_up()), Guard::Exhausted),
             (tries.and_then(|tries| tries.rests_until()).is_some_and(|end| end > now), Guard::Cooldown),
             (spending.used_up(now).is_some(), Guard::Budget),
-            (ledger::lock_refused(&before, self.policy, 1, SLOT).is_some(), Guard::MaxConcurrent),
+            (
+                ledger::lock_refused(&before, self.policy, 1, SLOT, &spending.allowance).is_some(),
+                Guard::MaxConcurrent,
+            ),
         ])
     }
 
@@ -246,8 +250,7 @@ impl Cluster {
             installation: INSTALLATION,
             policy: self.policy,
             network_max: 1,
-            is_free: false,
-            outranked: Vec::new(),
+            allowance: ledger::Allowance::default(),
             network_budget: &[],
             remediation: remediation(uid),
             slot: SLOT,

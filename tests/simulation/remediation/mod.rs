@@ -71,6 +71,9 @@ fn policy(rng: &mut Rng) -> Policy {
     limits.progress_within = 2 * MINUTE;
     limits.new_incident_after = 3 * MINUTE;
     limits.evidence_max_age = 10 * SECOND;
+    let written = &mut policy.written;
+    (written.attempts, written.cooldown, written.budget, written.storm, written.max_concurrent) =
+        (true, true, true, true, true);
     policy
 }
 
@@ -81,6 +84,7 @@ fn network(rng: &mut Rng) -> NetworkPlan {
         family: Family::CometBFT,
         chain_id: "hub-1".into(),
         block_time: 2 * SECOND,
+        has_own_max_concurrent: true,
         allowed_namespaces: vec!["cosmos".into()],
         references: vec![Reference { name: "outside".into(), url: "http://x".into(), rest: None }],
         is_irregular: false,
@@ -407,10 +411,15 @@ fn audit_counts_a_wrong_reference_that_no_node_opposes() {
 /// In this run a node has no new block for over two minutes, falls back by 60 blocks, and is evicted while it repeats them.
 #[test]
 fn audit_counts_no_progress_for_repeated_blocks() {
-    check_seeds(&[8_903], |plan, at| {
-        let mut falls = plan.node_faults.iter().filter(|(_, _, condition, _)| *condition == Condition::CatchesUp);
-        falls.any(|(fell_at, ..)| (*fell_at..fell_at + 30 * SECOND).contains(&at))
+    let fell_at = 254 * SECOND;
+    let (run, violations) = run_with(8_903, None, |_, plan| {
+        let falls = plan.node_faults.iter_mut().filter(|(_, _, condition, _)| *condition == Condition::CatchesUp);
+        falls.for_each(|(at, ..)| *at = fell_at);
     });
+    let is_shown =
+        run.cluster.evictions.iter().any(|eviction| (fell_at + 1..fell_at + 5 * SECOND).contains(&eviction.at));
+    assert!(is_shown, "this seed no longer shows the case");
+    assert_eq!(violations, [""; 0]);
 }
 
 /// In this run two of four nodes get stuck during a halt, on one Kubernetes node, and the chain goes on without them.

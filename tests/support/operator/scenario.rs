@@ -372,13 +372,24 @@ impl Scenario {
     #[track_caller]
     pub fn assert_removed_one_after_the_other(&self, pods: &[&str]) {
         self.assert_removed(pods);
+        self.removals().windows(2).for_each(|pair| self.assert_ready_between(&pair[0], &pair[1]));
+    }
+
+    /// The first is ready again before any other is removed.
+    #[track_caller]
+    pub fn assert_removed_after_a_trial(&self, pods: &[&str]) {
+        self.assert_removed(pods);
+        let removals = self.removals();
+        removals[1..].iter().for_each(|later| self.assert_ready_between(&removals[0], later));
+    }
+
+    #[track_caller]
+    fn assert_ready_between(&self, first: &Removal, next: &Removal) {
         let began = self.fleet.cluster.now() - self.elapsed();
-        for pair in self.removals().windows(2) {
-            let ready = condition(&self.pod(&pair[0].pod), "Ready");
-            let since: jiff::Timestamp = text(&ready["lastTransitionTime"]).parse().expect("a time");
-            assert_eq!(ready["status"], "True");
-            assert!(began + pair[0].at < since && since <= began + pair[1].at, "ready since {since}: {pair:?}");
-        }
+        let ready = condition(&self.pod(&first.pod), "Ready");
+        let since: jiff::Timestamp = text(&ready["lastTransitionTime"]).parse().expect("a time");
+        assert_eq!(ready["status"], "True");
+        assert!(began + first.at < since && since <= began + next.at, "ready since {since}: {first:?}, {next:?}");
     }
 
     /// Checks what holds at the end of every scenario: no lock is left, and the chart permits every request.

@@ -66,10 +66,11 @@ events: [{{fault: {{slow: {{latency: 1500ms}}}}, endedBy: [restart]}}], expect: 
 }
 
 #[test]
-fn members_that_wait_for_a_quorum_are_left_alone_and_a_hung_one_is_restarted() {
+fn members_that_wait_for_a_quorum_are_left_alone_and_hung_ones_are_restarted() {
     let report = run("network: {references: 1}, workloads: [{name: signers, role: Signer, pods: 3, threshold: 2, policy: {client: {name: horcrux}}}],
-events: [{fault: hung, targets: [signers-1, signers-2], endedBy: [restart]}], expect: alert, causes: [Hung, Stalled], for: 6m");
-    assert_eq!((report.restarts, times_of(&report, "signers-0 works").len()), (1, 1), "{report:#?}");
+events: [{fault: hung, targets: [signers-1, signers-2], endedBy: [restart]}], expect: repair, causes: [Hung, Stalled], for: 6m");
+    assert_eq!((report.restarts, times_of(&report, "signers-0 works").len()), (2, 1), "{report:#?}");
+    assert!(times_of(&report, "restarts signers-0").is_empty(), "{report:#?}");
 }
 
 #[test]
@@ -112,4 +113,34 @@ fn client_whose_slashing_protection_refuses_is_paged_and_not_restarted() {
         assert!(!report.failed || more.contains("operatorDown"), "{report:#?}");
         assert!(report.pages[0].text.contains("slashing protection refuses to sign"), "{report:#?}");
     }
+}
+
+#[test]
+fn refusing_client_that_hangs_is_not_restarted_by_a_new_process() {
+    let report = super::run(
+        "network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [Key, Hung], for: 42m,
+         workloads: [{name: client, role: Validator, client: lighthouse}],
+         events: [{fault: refusesToSign, at: 14m}, {fault: hung, at: 32m}, {fault: operatorDown, at: 33m, lasts: 5s}]",
+    );
+    assert_eq!(report.restarts, 0, "{report:#?}");
+}
+
+#[test]
+fn member_that_waits_for_its_quorum_gets_no_trial_of_its_own() {
+    let report = run("network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [Hung, Stalled], for: 20m,
+        workloads: [{name: member, role: Validator, client: lighthouse, pods: 4, threshold: 3,
+                     policy: {guard: {quorum: {members: 4, threshold: 3}}}}],
+        events: [{fault: hung, targets: [member-0]}, {fault: missesDuties, at: 5m, targets: [member-1], endedBy: [restart]}]");
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}
+
+#[test]
+fn signer_that_looks_well_is_tried_soon_and_again_if_that_has_helped() {
+    let fault = "fault: missesDuties, targets: [validator-0], endedBy: [restart], restartOf: [signer-0]";
+    let report = run(&format!(
+        "network: {{references: 2}}, expect: repair, for: 25m, events: [{{{fault}}}, {{{fault}, at: 20m}}],
+         workloads: [{{name: validator, role: Validator, policy: {{needs: [{{policy: signer}}]}}}}, {{name: signer, role: Signer}}]"
+    ));
+    assert!(matches!(times_of(&report, "restarts signer-0")[..], [0..240, 1200..1440]), "{report:#?}");
+    assert!(report.pages.is_empty(), "{report:#?}");
 }

@@ -80,7 +80,8 @@ async fn pods_that_hang_together_are_one_incident_until_all_work_again() {
 
 #[tokio::test(start_paused = true)]
 async fn incident_with_a_relapse_lasts_until_the_second_repair_and_is_counted_once() {
-    let scenario = Scenario::of_full_nodes(3, &json!({})).await;
+    let steps = json!({"remediation": {"restart": {"attempts": 2}, "page": {}}});
+    let scenario = Scenario::of_full_nodes(3, &steps).await;
     scenario.hang(POD);
     scenario.wait_until_restarted(POD).await;
     scenario.hang(POD);

@@ -48,6 +48,8 @@ async fn useless_restarts_back_off_and_alert_once() {
 #[tokio::test(start_paused = true)]
 async fn stall_that_returns_after_each_restart_ends_with_one_alert() {
     let scenario = start_with_label().await;
+    let steps = json!({"reroute": {}, "restart": {"attempts": 2}, "page": {}});
+    scenario.edit_policy(FULL_NODES, &json!({"remediation": steps})).await;
     for restarts in 0..2 {
         scenario.stall(POD);
         scenario.wait_until("a reroute", || scenario.pod(POD)["metadata"]["labels"][IN_ROTATION] == "false").await;

@@ -16,7 +16,7 @@ const HUNG: [&str; 2] = ["full-nodes-0", "full-nodes-2"];
 const THIRD: &str = "full-nodes-1";
 
 fn hourly_budget(actions: u32) -> serde_json::Value {
-    json!({"guard": {"budget": [{"actions": actions, "per": "1h"}]}})
+    json!({"guard": {"maxConcurrent": 1, "budget": [{"actions": actions, "per": "1h"}]}})
 }
 
 fn hang_two(scenario: &Scenario) {
@@ -109,7 +109,7 @@ async fn leader_that_is_killed_every_five_seconds_exceeds_no_limit() {
 }
 
 async fn start_two_leaders() -> Scenario {
-    let mut scenario = Scenario::of_full_nodes(5, &json!({})).await;
+    let mut scenario = Scenario::of_full_nodes(5, &json!({"guard": {"maxConcurrent": 1}})).await;
     scenario.operators[0].intercept(delay_status);
     scenario.start_second_leader(delay_status);
     scenario.wait_for_leaders(2).await;

@@ -28,6 +28,8 @@ mod peer_observations;
 mod protection;
 mod questions;
 mod quotes;
+mod recurring_faults;
+mod repeated_failovers;
 mod rerouting_times;
 mod restarts;
 mod selectors;

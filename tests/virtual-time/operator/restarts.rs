@@ -56,8 +56,8 @@ async fn limits_count_from_no_earlier_than_the_eviction_although_dates_have_whol
 }
 
 #[tokio::test(start_paused = true)]
-async fn two_hung_nodes_of_five_are_restarted_one_after_the_other() {
-    let scenario = Scenario::of_full_nodes(5, &json!({})).await;
+async fn two_hung_nodes_of_five_are_restarted_one_after_the_other_if_the_policy_says_so() {
+    let scenario = Scenario::of_full_nodes(5, &json!({"guard": {"maxConcurrent": 1}})).await;
     let hung = ["full-nodes-0", "full-nodes-2"];
     let mut disruptions = Vec::new();
     for pod in hung {

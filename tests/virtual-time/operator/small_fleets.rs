@@ -26,7 +26,7 @@ async fn assert_healed(replicas: usize, failed: usize, fail: fn(&Scenario, &str)
         scenario.wait_until_restarted(pod).await;
     }
     scenario.wait_until_healthy(replicas).await;
-    scenario.assert_removed_one_after_the_other(failed);
+    scenario.assert_removed_after_a_trial(failed);
     assert!(scenario.removals()[0].at <= failed_at + 200 * SECOND, "{}", scenario.describe());
     scenario.finish();
 }
@@ -52,7 +52,7 @@ async fn two_hung_nodes_of_three_are_restarted_one_after_the_other() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn three_hung_nodes_of_three_are_restarted_one_after_the_other() {
+async fn three_hung_nodes_of_three_are_restarted_after_one_trial() {
     assert_healed(3, 3, Scenario::hang).await;
 }
 

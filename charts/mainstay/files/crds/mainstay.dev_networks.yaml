@@ -467,7 +467,9 @@ spec:
                 type: array
               maxConcurrent:
                 default: 1
-                description: 'Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none.'
+                description: |-
+                  Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. The default
+                  does not hold for failovers, nor for pods that do no work and follow a successful trial restart.
                 format: int32
                 maximum: 1000
                 minimum: 0

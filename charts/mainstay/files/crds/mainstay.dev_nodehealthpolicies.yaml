@@ -358,7 +358,9 @@ spec:
                     - required
                     type: object
                   budget:
-                    description: Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action.
+                    description: |-
+                      Maximum number of actions of this policy per time. An `actions` of 0 means no automatic action. Default: the preset's,
+                      which counts only actions that have not helped.
                     items:
                       description: A maximum number of actions per time.
                       properties:
@@ -439,7 +441,9 @@ spec:
                     - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                       rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                   maxConcurrent:
-                    description: 'Maximum number of concurrent disruptive actions of this policy. 0: no automatic action.'
+                    description: |-
+                      Maximum number of concurrent disruptive actions of this policy. 0: no automatic action. Default: 1, but pods that do no
+                      work follow a successful trial restart together.
                     format: int32
                     maximum: 1000
                     minimum: 0
@@ -772,13 +776,13 @@ spec:
                       `Signer`.
                     properties:
                       attempts:
-                        description: 'Maximum number of failovers in one incident. Default: 1.'
+                        description: 'Maximum number of failovers in one incident. Default: as many as the budget allows.'
                         format: int32
                         maximum: 5
                         minimum: 1
                         type: integer
                       cooldown:
-                        description: 'Minimum time between two failovers away from one replica. Default: 1h.'
+                        description: 'Minimum time between two failovers away from one replica. Default: none.'
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:
@@ -1019,7 +1023,7 @@ spec:
                     description: Remove the pod, so that its controller recreates it.
                     properties:
                       attempts:
-                        description: 'Maximum number of restarts in one incident. Default: the preset''s.'
+                        description: 'Maximum number of restarts in one incident. Default: the preset''s, which a replica gets back after some minutes of work.'
                         format: int32
                         maximum: 10
                         minimum: 1
@@ -1045,7 +1049,7 @@ spec:
                         - max
                         type: object
                       cooldown:
-                        description: 'Minimum time between two restarts of one replica. Default: the preset''s.'
+                        description: 'Minimum time between two restarts of one replica. Default: the preset''s, which ends after a few minutes of work.'
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:
@@ -2104,7 +2108,7 @@ spec:
                 description: |-
                   `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
                   `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
-                  `VolumesLeft`, `RunningOut`, `Forecast` and `Anomalous`.
+                  `VolumesLeft`, `RunningOut`, `Recurring`, `Forecast` and `Anomalous`.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -1,7 +1,7 @@
 //! tmkms has no port, and stays ready when it hangs. Its validator shows that: the RPC answers, and consensus does not
 //! (`CometBFT` 0.38.25 asks its signer 50 times while it holds that lock).
 
-use mainstay_resources::policy::Role;
+use mainstay_resources::{policy::Role, reported::Cause};
 
 use super::{Finding, Link, Member, PAUSE, Partners};
 use crate::{fleet::TargetEntry, policy::Policy, signal::Signal};
@@ -48,7 +48,8 @@ impl Partners<'_> {
                     .is_some_and(|at| signer.first_seen < at && self.now.mono.since(at) >= 2 * WAITS_FOR);
             (stands_alone || state.health().critical().any(|finding| !finding.clearing && has_lasted(finding)))
                 && validator.answers(self.now.mono)
-                && state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
+                && (state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
+                    || validator.target.logged_cause().is_some_and(|logged| logged.cause == Cause::Partner))
         };
         let mut links = self.links.iter().filter(|link| link.is_reverse);
         let is_awaited = |link: &Link<'_>| {

@@ -7,41 +7,84 @@ use mainstay_resources::{
     policy::{Matching, Mode, Role},
 };
 
-use super::{Link, Member, PAUSE, Partners};
+use super::{Link, Member, PAUSE, Partners, RECOVERS_WITHIN};
 use crate::{
     cause::Cause,
-    fleet::{Fleet, TargetEntry},
+    fleet::{Fleet, TargetEntry, slot_of},
     health::HealthState,
+    plan::steps::acted_at,
     pod::{Place, PodView},
-    policy::{Key, Policy},
+    policy::{Key, Policy, two_epochs},
     signal::{Now, Server, Signal},
+    snapshot::time_to_have_helped,
 };
 
 /// For this long (milliseconds) after the restart of a client has failed, a trial of what it needs is due.
 const NEXT_FOR: u64 = 900_000;
 
+/// Of several pods that a client needs, at most so many are tried.
+const MOST_TRIALS: usize = 3;
+
 impl<'a> Partners<'a> {
-    /// A client that answers and does no work, although it was restarted after `since`. A dead connection shows no error.
-    fn find_idle_client(&self, needed: &TargetEntry, link: &Link<'a>, since: Server) -> Option<String> {
-        let is_next = |ended: Server| self.now.server.since(ended) < NEXT_FOR && since < ended;
-        let client = link.partners_of(needed).into_iter().find(|client| {
+    /// A client that answers and does no work, although it was restarted after `since`, and when that restart failed. A dead
+    /// connection shows no error.
+    fn find_idle_client(
+        &self,
+        needed: &TargetEntry,
+        link: &Link<'a>,
+        since: Server,
+    ) -> Option<(Member<'a>, Server)> {
+        link.partners_of(needed).into_iter().find_map(|client| {
             let health = client.target.state.health();
-            health.firing().any(|finding| !finding.clearing)
+            let is_idle = health.firing().any(|finding| !finding.clearing)
                 && client.answers(self.now.mono)
                 && !health.quarantined()
                 && client.target.logged_cause().is_none_or(|logged| {
                     logged.is_guess || matches!(logged.cause, Cause::Partner | Cause::Upstream)
-                })
-                && self.failed_restart_of(*client).is_some_and(is_next)
-        })?;
-        // Of several, each may be the member of a threshold, and none is more suspect than the others.
-        let used = self.entry.targets.values().filter(|other| client.target.pod.uses(&other.pod, link.matching));
-        (used.count() == 1).then(|| {
-            format!(
-                "{}, which needs it, does not work, and its own restart has not helped",
-                client.target.pod.name
-            )
+                });
+            Some((client, self.failed_restart_of(client).filter(|ended| is_idle && since < *ended)?))
         })
+    }
+
+    /// Whether it is the turn of this pod among those that the client uses. They are tried one at a time, and after each the
+    /// client has the time to show that it works.
+    fn is_next(&self, needed: &TargetEntry, link: &Link<'a>, client: Member<'a>, failed_at: Server) -> bool {
+        let used = self.entry.targets.values().filter(|other| client.target.pod.uses(&other.pod, link.matching));
+        let (tried, untried): (Vec<&TargetEntry>, Vec<_>) =
+            used.map(AsRef::as_ref).partition(|other| other.pod.running_since.is_none_or(|at| at >= failed_at));
+        // Of several signers, each may be the member of a threshold.
+        if tried.len() >= MOST_TRIALS
+            || (self.entry.policy.role == Role::Signer && tried.len() + untried.len() > 1)
+        {
+            return false;
+        }
+        let shows_within =
+            if client.entry.policy.counts_attestations() { two_epochs(0) } else { 2 * RECOVERS_WITHIN };
+        let is_settled = |other: &&TargetEntry| {
+            !other.pod.terminating
+                && other.state.health().kind == HealthState::Healthy
+                && other.pod.running_since.is_some_and(|at| self.now.server.since(at) >= shows_within)
+        };
+        let last_start = tried.iter().filter_map(|other| other.pod.running_since).max();
+        let due_at = last_start.map_or(failed_at, |at| at.plus(shows_within));
+        let first = untried.iter().filter(|other| !other.pod.ignored).min_by_key(|other| &other.pod.name);
+        first.is_some_and(|first| first.pod.uid == needed.pod.uid)
+            && tried.iter().all(is_settled)
+            && untried.iter().all(|other| !other.pod.terminating)
+            && self.now.server.since(due_at) < NEXT_FOR
+    }
+
+    /// Why a pod is suspected, if a client of it is idle and it is its turn.
+    fn suspect(&self, needed: &TargetEntry, link: &Link<'a>, since: Server) -> Option<String> {
+        let (client, failed_at) = self.find_idle_client(needed, link, since)?;
+        // A switch of the upstream makes no new pod.
+        let is_due = if link.matching == Matching::Serving {
+            self.now.server.since(failed_at) < NEXT_FOR
+        } else {
+            self.is_next(needed, link, client, failed_at)
+        };
+        let name = &client.target.pod.name;
+        is_due.then(|| format!("{name}, which needs it, does not work, and its own restart has not helped"))
     }
 
     pub(super) fn serves_a_working_client(&self, needed: &TargetEntry) -> bool {
@@ -61,23 +104,37 @@ impl<'a> Partners<'a> {
             Matching::SamePod => false,
             Matching::Serving if policy.escalation.switch_upstream.is_some() && has_spare() => false,
             _ if policy.role == Role::Signer => !pod.details.setup.is_cosigner,
-            // The clients of a Service declare no need.
+            // The clients of a Service declare no need. A validator loses more than they do by one restart.
             _ => {
                 policy.serves_clients()
                     && !pod.details.shows_keys
-                    && (pod.rotation(self.now.server).place != Place::In || has_spare())
+                    && (pod.rotation(self.now.server).place != Place::In
+                        || has_spare()
+                        || link.other.policy.role == Role::Validator)
             }
         };
-        self.find_idle_client(needed, link, pod.running_since.filter(|_| may_be_tried)?)
-            .filter(|_| !self.serves_a_working_client(needed) && !self.was_tried(needed))
+        self.suspect(needed, link, pod.running_since.filter(|_| may_be_tried)?)
+            .filter(|_| !self.serves_a_working_client(needed) && !self.was_tried(needed, link))
     }
 
-    /// The client may get further restarts, and each would call for another trial.
-    fn was_tried(&self, needed: &TargetEntry) -> bool {
+    /// The client may get further restarts, and each would call for another trial. One that has helped may be repeated.
+    fn was_tried(&self, needed: &TargetEntry, link: &Link<'a>) -> bool {
         let last = crate::fleet::releases::find_last_taken(self.journal, (self.entry, needed), |step| {
             step.spec.action.restart.is_some() && step.phase().is_final()
         });
-        last.is_some_and(|(at, _)| self.now.server.since(at) < 4 * NEXT_FOR)
+        let Some((tried_at, _)) = last.filter(|(at, _)| self.now.server.since(*at) < 4 * NEXT_FOR) else {
+            return false;
+        };
+        let has_helped = |client: Member<'_>| {
+            let (policy, replica) = (&client.entry.policy, slot_of(&client.target.pod));
+            let unnoticed = if policy.counts_attestations() { two_epochs(0) } else { 0 };
+            let later = self.journal.iter().filter(|step| {
+                step.serves(&policy.id) && step.spec.target.slot == replica && acted_at(step) > Some(tried_at)
+            });
+            let next_fault = later.map(|step| Server(step.spec.breach_at)).min();
+            next_fault.is_some_and(|at| at.since(tried_at) >= time_to_have_helped(policy.role) + unnoticed)
+        };
+        !link.partners_of(needed).into_iter().any(has_helped)
     }
 
     /// Why another node should be the upstream, although this one looks well.
@@ -93,7 +150,7 @@ impl<'a> Partners<'a> {
                         at <= since && since.since(at) < NEXT_FOR && self.now.server.since(at) < 4 * NEXT_FOR
                     })
             };
-            self.find_idle_client(upstream, link, since).filter(|_| !self.journal.iter().any(has_led_here))
+            self.suspect(upstream, link, since).filter(|_| !self.journal.iter().any(has_led_here))
         });
         reason.filter(|_| !self.serves_a_working_client(upstream))
     }

@@ -1,6 +1,6 @@
 //! What each guard checks: every function returns why it blocks the step, or nothing.
 
-use mainstay_resources::{NetworkLedgerSpec, policy::Mode};
+use mainstay_resources::policy::Mode;
 
 use crate::{
     plan::{
@@ -10,7 +10,7 @@ use crate::{
     },
     policy::required_healthy,
     signal::{Mono, Server, Signal},
-    snapshot::{Blocked, Dependency, NodeFacts, Plan, PodFacts, Stop, WorkloadFacts},
+    snapshot::{Blocked, Dependency, NodeFacts, Plan, PodFacts, Stop, Trial, WorkloadFacts},
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.
@@ -282,12 +282,14 @@ pub(crate) fn stale_cache(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because(format!("the cache of pods is {} s old: check the connection to the API server", age / 1000))
 }
 
-pub(crate) fn budget(facts: &Facts<'_>) -> Option<Blocked> {
-    reached(facts, facts.spending().used_up(facts.now.server)?)
+pub(crate) fn budget(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+    let spending = Some(facts.spending(step)).filter(|spending| !spending.allowance.is_free)?;
+    reached(facts, spending.used_up(facts.now.server)?)
 }
 
-pub(crate) fn storm(facts: &Facts<'_>) -> Option<Blocked> {
-    reached(facts, facts.spending().storm(facts.now.server)?)
+pub(crate) fn storm(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+    let spending = Some(facts.spending(step)).filter(|spending| !spending.allowance.is_free)?;
+    reached(facts, spending.storm(facts.now.server)?)
 }
 
 fn reached(facts: &Facts<'_>, limit: Reached) -> Option<Blocked> {
@@ -314,7 +316,8 @@ pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
     }
     let own = facts.ledger.seats.iter().find(|lock| {
         // No node makes it hang.
-        let is_unrelated = facts.target.hung && facts.target.outranks.contains(&lock.remediation.uid);
+        let is_unrelated = facts.target.hung
+            && (facts.target.outranks.contains(&lock.remediation.uid) || facts.target.past.trial == Trial::Passed);
         ledger::limits_others(lock)
             && lock.policy.uid != facts.policy.id.uid
             && !lock.slot.is_empty()
@@ -376,17 +379,10 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
     ))
 }
 
-pub(crate) fn max_concurrent(facts: &Facts<'_>) -> Option<Blocked> {
-    let refuse = |locks: &NetworkLedgerSpec| {
-        ledger::lock_refused(locks, facts.policy, facts.network.max_concurrent, &facts.target.slot)
-    };
-    let locks = facts.locks_of_others();
-    let why = refuse(&locks)?;
-    let Some(outranked) = locks.seats.iter().find(|lock| facts.target.outranks.contains(&lock.remediation.uid))
-    else {
-        return Blocked::because(why);
-    };
-    refuse(&ledger::release(&locks, &ledger::Claim::of(outranked), true, false)).and_then(Blocked::because)
+pub(crate) fn max_concurrent(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
+    let (locks, most) = (facts.locks_of_others(), facts.network.max_concurrent);
+    ledger::lock_refused(&locks, facts.policy, most, &facts.target.slot, &facts.allowance(step))
+        .and_then(Blocked::because)
 }
 
 /// Converts a time of the API server's clock into one of the monotonic clock.

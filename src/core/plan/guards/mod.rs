@@ -139,13 +139,13 @@ guards! {
     /// The cooldown after the last step is not over.
     Cooldown { step => escalation::cooldown }
     /// A budget of the policy, the target or the network is used up.
-    Budget { _ => checks::budget }
+    Budget { step => checks::budget }
     /// Too many targets were acted on in a short time.
-    Storm { _ => checks::storm }
+    Storm { step => checks::storm }
     /// Too few other targets are healthy.
     MinHealthy { _ => checks::min_healthy }
     /// Other targets are being acted on.
-    MaxConcurrent { _ => checks::max_concurrent }
+    MaxConcurrent { step => checks::max_concurrent }
     /// The ledger has no room for another entry.
     LedgerFull {}
     /// A `PodDisruptionBudget` does not allow the eviction, or could not be read.

@@ -1,16 +1,20 @@
 //! The restart of a node that serves nothing, where too few others are left to show that it is at fault.
 //!
-//! Such a restart costs no capacity. It is a trial: one at a time, and no further one unless the last has helped.
+//! Such a restart costs no capacity. The first is a trial: if it helps, the pods that failed with that one follow together, and
+//! otherwise none of them does.
 
-use super::checks;
+use super::{checks, overload};
 use crate::{
     plan::{Facts, ledger},
     signal::Signal,
-    snapshot::{Blocked, Pace},
+    snapshot::{Blocked, Pace, Trial},
 };
 
 pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {
-    let serves_nothing = is_certainly_silent(facts) || does_not_attest(facts) || may_try_one_that_stands(facts);
+    let serves_nothing = is_certainly_silent(facts)
+        || does_not_attest(facts)
+        || may_try_one_that_stands(facts)
+        || is_certainly_idle(facts);
     let lost = checks::telemetry_lost(facts).filter(|_| !(serves_nothing && may_try(facts)));
     lost.or_else(|| cut_off(facts))
 }
@@ -27,13 +31,12 @@ fn cut_off(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
-    // Nodes that all answer and stand at one height share a bad block or a missed upgrade.
-    let stands = facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head));
     let serves_nothing = is_certainly_silent(facts)
         || may_try_one_that_stands(facts)
         || is_idle_signer(facts)
         || does_not_attest(facts)
-        || (facts.fleet.healthy_others > 0 && (stands || misses_signatures(facts) || is_silent(facts)));
+        || is_certainly_idle(facts)
+        || (facts.fleet.healthy_others > 0 && (stands(facts) || misses_signatures(facts) || is_silent(facts)));
     checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
 }
 
@@ -59,8 +62,27 @@ fn may_try_one_that_stands(facts: &Facts<'_>) -> bool {
     let is_wanted = facts.policy.escalation.restart.is_some_and(|restart| restart.trial_if_all_stand)
         && facts.policy.serves_clients()
         && !facts.network.references.is_empty();
-    (is_wanted || facts.chain.needs_target)
-        && facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head))
+    (is_wanted || facts.chain.needs_target) && stands(facts)
+}
+
+fn stands(facts: &Facts<'_>) -> bool {
+    facts.target.health.firing().any(|finding| finding.signal == Some(Signal::Head))
+}
+
+/// Whether a trial or the chain's commits have shown that it is at fault, or it answers and says itself that it does no work. Nodes that all stand at one
+/// height share a bad block or a missed upgrade.
+fn is_certainly_idle(facts: &Facts<'_>) -> bool {
+    let past = &facts.target.past;
+    past.trial == Trial::Passed
+        || (past.trial == Trial::Unrelated && facts.policy.reads_commits() && misses_signatures(facts))
+        || (past.is_idle && !facts.policy.follows_the_chain() && !is_silent(facts))
+}
+
+/// A machine that takes connections for a pod is alive, so a restart there is worth a trial.
+pub(crate) fn correlated(facts: &Facts<'_>) -> Option<Blocked> {
+    let is_reached = facts.target.hung || !is_silent(facts);
+    let is_tried = facts.target.past.is_idle && is_reached && may_try(facts);
+    checks::correlated(facts).filter(|_| !is_tried).or_else(|| overload::shared(facts))
 }
 
 /// Whether it imports blocks that others have signed, and signs none.
@@ -87,6 +109,15 @@ fn is_silent(facts: &Facts<'_>) -> bool {
 }
 
 fn may_try(facts: &Facts<'_>) -> bool {
-    let mut locks = facts.ledger.seats.iter().filter(|lock| lock.policy.uid == facts.policy.id.uid);
-    facts.fleet.trial_allowed && !locks.any(|lock| ledger::limits_others(lock) && lock.slot != facts.target.slot)
+    let target = facts.target;
+    let mut locks =
+        facts.ledger.seats.iter().filter(|lock| {
+            lock.policy.uid == facts.policy.id.uid && !target.outranks.contains(&lock.remediation.uid)
+        });
+    let is_alone = !locks.any(|lock| ledger::limits_others(lock) && lock.slot != target.slot);
+    match target.past.trial {
+        Trial::Passed => true,
+        Trial::Unrelated => is_alone,
+        Trial::Open => is_alone && facts.fleet.trial_allowed,
+    }
 }

@@ -8,7 +8,7 @@ use crate::{
         Step,
         steps::{Class, StepLimits},
     },
-    policy::{Escalation, RerouteStep},
+    policy::{Escalation, FailoverStep, Policy, RerouteStep},
     signal::Server,
 };
 
@@ -29,6 +29,22 @@ pub fn in_this_incident(mut record: SlotRecord, long_health: Option<Server>, now
     let last = last_step_at(&record);
     if long_health.is_some_and(|since| since > last) || now.since(last) >= LONGEST {
         begin_incident(&mut record);
+    }
+    record
+}
+
+/// The record without its restarts, if the replica has worked for long since its last step. A cooldown that the policy has
+/// written must be over first.
+pub fn give_back_restarts(
+    mut record: SlotRecord,
+    policy: &Policy,
+    long_work_at: Option<Server>,
+    now: Server,
+) -> SlotRecord {
+    let rests_until = || Tries::of(Step::Restart, &policy.escalation, &record)?.rests_until();
+    let rests = policy.written.cooldown && rests_until() > Some(now);
+    if long_work_at > Some(last_step_at(&record)) && record.restarts > 0 && !rests {
+        (record.restarts, record.paged, record.exhausted) = (0, false, false);
     }
     record
 }
@@ -97,7 +113,10 @@ impl Tries {
     pub fn of(step: Step, escalation: &Escalation, record: &SlotRecord) -> Option<Self> {
         let StepLimits { attempts: most, cooldown, backoff_factor, backoff_max, .. } = step.limits(escalation)?;
         let (done, attempts) = (attempts(record, step), most);
-        let (exhausted, last_at) = (record.exhausted && step.spends_budget(), Server(last_at(record, step)));
+        // The result of a failover is in the signing record, whatever became of the step before.
+        let is_unlimited = step == Step::Failover && most == FailoverStep::UNLIMITED;
+        let exhausted = record.exhausted && step.spends_budget() && !is_unlimited;
+        let last_at = Server(last_at(record, step));
         Some(Self { done, attempts, exhausted, last_at, cooldown, backoff_factor, backoff_max })
     }
 
@@ -108,7 +127,7 @@ impl Tries {
     /// The end of the cooldown after the last attempt: cooldown · factor^(attempts − 1), limited by the longest backoff and
     /// by how long a record counts.
     pub fn rests_until(&self) -> Option<Server> {
-        let done = u32::try_from(self.done).ok().filter(|done| *done > 0)?;
+        let done = u32::try_from(self.done).ok().filter(|done| *done > 0 && self.cooldown > 0)?;
         let factor = u64::from(self.backoff_factor).saturating_pow(done - 1);
         let longest = self.backoff_max.max(self.cooldown);
         Some(self.last_at.plus(self.cooldown.saturating_mul(factor).min(longest).min(LONGEST)))

@@ -4,11 +4,15 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_resources::{ActionRecord, NetworkLedgerSpec, NodeRemediation, PolicyRef};
 
-use super::{HOUR, span};
+use super::{Allowance, HOUR, span};
 use crate::{
     policy::{BudgetLimit, Policy},
     signal::Server,
 };
+
+/// Without a budget of its own, a policy takes no more actions than these, however well they help.
+pub const CEILING_OF_REPLICA: BudgetLimit = BudgetLimit { actions: 24, per: 24 * HOUR };
+pub const CEILING_OF_POLICY: BudgetLimit = BudgetLimit { actions: 100, per: 24 * HOUR };
 
 /// The actions that count, and the limits on them.
 #[derive(Clone, Copy, Debug)]
@@ -19,6 +23,7 @@ pub struct Spending<'a> {
     pub slot: &'a str,
     /// Whether the step is a dry run; dry runs have budgets of their own.
     pub simulated: bool,
+    pub allowance: Allowance<'a>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,14 +70,33 @@ impl Spending<'_> {
         let of_policy = |action: &&ActionRecord| action.policy == self.policy.id.uid;
         let slot = stands_for(self.slot);
         let of_slot = |action: &&ActionRecord| of_policy(action) && action.slot == slot;
-        let by_policy = own.iter().find_map(|limit| self.reached(*limit, now, of_policy, "the policy"));
+        let by_policy = if self.policy.written.budget {
+            own.iter().find_map(|limit| self.reached(*limit, now, of_policy, "budget of the policy"))
+        } else {
+            let further = |limit: &BudgetLimit| limit.actions.min(1) * self.allowance.further_actions;
+            let grown = own
+                .iter()
+                .map(|limit| BudgetLimit { actions: limit.actions.saturating_add(further(limit)), ..*limit });
+            let counts = |action: &&ActionRecord| of_policy(action) && self.allowance.counts(action);
+            let of_preset =
+                grown.into_iter().find_map(|limit| self.reached(limit, now, counts, "budget of the policy"));
+            of_preset
+                .map(|reached| Reached {
+                    why: format!("{}, without those that have helped", reached.why),
+                    ..reached
+                })
+                .or_else(|| self.reached(CEILING_OF_REPLICA, now, of_slot, "ceiling for this target"))
+                .or_else(|| self.reached(CEILING_OF_POLICY, now, of_policy, "ceiling for the policy"))
+        };
         by_policy
             .or_else(|| {
                 let mut of_target = limits.budget_per_target.iter();
-                of_target.find_map(|limit| self.reached(*limit, now, of_slot, "this target"))
+                of_target.find_map(|limit| self.reached(*limit, now, of_slot, "budget of this target"))
             })
             .or_else(|| {
-                self.of_network.iter().find_map(|limit| self.reached(*limit, now, |_| true, "the network"))
+                self.of_network
+                    .iter()
+                    .find_map(|limit| self.reached(*limit, now, |_| true, "budget of the network"))
             })
     }
 
@@ -81,7 +105,7 @@ impl Spending<'_> {
         limit: BudgetLimit,
         now: Server,
         counts: impl Fn(&&ActionRecord) -> bool,
-        whose: &str,
+        name: &str,
     ) -> Option<Reached> {
         let most = usize::try_from(limit.actions).unwrap_or(usize::MAX);
         let mut recent: Vec<i64> =
@@ -94,19 +118,20 @@ impl Spending<'_> {
         let leaves = if most == 0 { None } else { recent.get(recent.len() - most) };
         let actions = if most == 1 { "action" } else { "actions" };
         Some(Reached {
-            why: format!("the budget of {whose} is used up: {} {actions} in {}", limit.actions, span(limit.per)),
+            why: format!("the {name} is used up: {} {actions} in {}", limit.actions, span(limit.per)),
             until: leaves.map(|at| Server(*at).plus(limit.per)),
         })
     }
 
     /// Whether so many targets were acted on in so short a time that the next one must wait. Derived from the recorded
-    /// actions alone, so that it survives a crash.
+    /// actions, so that it survives a crash.
     pub fn storm(&self, now: Server) -> Option<Reached> {
-        let storm = self.policy.limits.storm?;
+        let is_written = self.policy.written.storm;
+        let storm = self.policy.limits.storm.filter(|_| is_written || !self.allowance.goes_ahead)?;
         let most = usize::try_from(storm.targets).unwrap_or(usize::MAX);
         let mut actions: Vec<(i64, &str)> = self
             .recent(storm.per.saturating_add(storm.cooldown), now)
-            .filter(|action| action.policy == self.policy.id.uid)
+            .filter(|action| action.policy == self.policy.id.uid && (is_written || self.allowance.counts(action)))
             .map(|action| (action.at, action.slot.as_str()))
             .collect();
         actions.sort_unstable();

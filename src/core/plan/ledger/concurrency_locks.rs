@@ -2,6 +2,7 @@
 
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, OtherFields, RemediationRef};
 
+use super::Allowance;
 use crate::{plan::Step, policy::Policy, signal::Server};
 
 /// Siblings fill up together, and the ledger must keep room for other locks.
@@ -9,13 +10,16 @@ const MOST_RESIZES: usize = 8;
 /// Of all namespaces, for the same room.
 const MOST_RESYNCS: usize = 32;
 const MOST_ROTATIONS: usize = 32;
+/// Restarts after a trial, on one network.
+pub const MOST_TOGETHER: u32 = 24;
 
 /// A volume may take half an hour to grow, for which no restart or failover can wait.
 pub fn holds_its_slot(lock: &LedgerSeat) -> bool {
     !Step::of_lock(lock).is_some_and(Step::resizes)
 }
 
-/// Whether a lock counts against the steps on other replicas. A resync takes hours, and its replica was down before.
+/// Whether a lock counts against `maxConcurrent`. A restart that is verified for minutes must not keep a lagging node in its
+/// Services. A resync takes hours, and its replica was down before.
 pub fn limits_others(lock: &LedgerSeat) -> bool {
     lock.step.disrupts() && Step::of_lock(lock) != Some(Step::Resync)
 }
@@ -54,26 +58,51 @@ pub fn resync_refused(
 
 /// A slot is locked for all policies of its namespace.
 pub fn slot_is_locked(ledger: &NetworkLedgerSpec, policy: &Policy, slot: &str) -> Option<String> {
-    let mut locks = ledger.seats.iter().filter(|lock| holds_its_slot(lock));
-    let is_locked = locks.any(|lock| lock.policy.namespace == policy.id.namespace && lock.slot == slot);
+    find_lock_of_slot(ledger.seats.iter(), policy, slot)
+}
+
+fn find_lock_of_slot<'a>(
+    mut locks: impl Iterator<Item = &'a LedgerSeat>,
+    policy: &Policy,
+    slot: &str,
+) -> Option<String> {
+    let is_locked = locks
+        .any(|lock| holds_its_slot(lock) && lock.policy.namespace == policy.id.namespace && lock.slot == slot);
     is_locked.then(|| format!("another remediation of {slot} is in progress"))
 }
 
 /// Why a slot gets no concurrency lock.
-pub fn lock_refused(ledger: &NetworkLedgerSpec, policy: &Policy, network_max: u32, slot: &str) -> Option<String> {
-    let of_policy = || disruptive(ledger).filter(|lock| lock.policy.uid == policy.id.uid);
-    if let Some(why) = slot_is_locked(ledger, policy, slot) {
+pub fn lock_refused(
+    ledger: &NetworkLedgerSpec,
+    policy: &Policy,
+    network_max: u32,
+    slot: &str,
+    allowance: &Allowance<'_>,
+) -> Option<String> {
+    let is_own = |lock: &LedgerSeat| lock.policy.uid == policy.id.uid;
+    // A member whose restart is still verified may be the active signer again, and fail.
+    let is_passed = |lock: &LedgerSeat| {
+        allowance.is_failover && is_own(lock) && lock.slot == slot && Step::of_lock(lock) == Some(Step::Restart)
+    };
+    let locks = || ledger.seats.iter().filter(|lock| !is_passed(lock));
+    if let Some(why) = find_lock_of_slot(locks(), policy, slot) {
         return Some(why);
     }
-    let full = |taken: usize, most: u32| taken >= usize::try_from(most).unwrap_or(usize::MAX);
-    let most = policy.limits.max_concurrent;
-    if full(of_policy().count(), most) {
-        return Some(format!("the policy allows {most} at a time: {}", acting(of_policy())));
-    }
-    if full(disruptive(ledger).count(), network_max) {
-        return Some(format!("the network allows {network_max} at a time: {}", acting(disruptive(ledger))));
-    }
-    None
+    let disruptive = || locks().filter(|lock| limits_others(lock));
+    let is_awaited = |lock: &&LedgerSeat| !allowance.outranks.contains(&lock.remediation.uid);
+    let refuse = |who: &str, most: u32, locks: Vec<&LedgerSeat>| {
+        (locks.len() >= usize::try_from(most).unwrap_or(usize::MAX))
+            .then(|| format!("the {who} allows {most} at a time: {}", acting(locks.into_iter())))
+    };
+    let (most, is_written) = (policy.limits.max_concurrent, policy.written.max_concurrent);
+    let counts = |lock: &&LedgerSeat| is_own(lock) && (is_written || (!allowance.goes_ahead && is_awaited(lock)));
+    refuse("policy", most, disruptive().filter(counts).collect()).or_else(|| match allowance {
+        Allowance { goes_ahead: false, .. } | Allowance { is_bound_by_network: true, .. } => {
+            refuse("network", network_max, disruptive().filter(is_awaited).collect())
+        }
+        Allowance { is_failover: true, .. } => None,
+        Allowance { .. } => refuse("network", MOST_TOGETHER, disruptive().collect()),
+    })
 }
 
 /// Why no change of rotation may begin: the slot is locked, or the endpoints of one of its Services are changing. Before the
@@ -119,12 +148,6 @@ pub fn expected(policy: &Policy, slot: &str, step: Step, remediation: Remediatio
         services: Vec::new(),
         other: OtherFields::default(),
     })
-}
-
-/// Locks of steps that disrupt a pod. Only these count against `maxConcurrent`: a restart that is verified for minutes must
-/// not keep a lagging node in its Services.
-fn disruptive(ledger: &NetworkLedgerSpec) -> impl Iterator<Item = &LedgerSeat> {
-    ledger.seats.iter().filter(|lock| limits_others(lock))
 }
 
 /// Locks that may be orphaned: their deadline has passed, or their remediation seems to have ended. The caller confirms that

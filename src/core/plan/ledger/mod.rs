@@ -3,6 +3,7 @@
 //! Each function takes the ledger as read and returns what to write by compare-and-swap; on a conflict, the caller reads and
 //! decides again. All are idempotent by the uid of the remediation, so that a call with an unknown outcome can be repeated.
 
+mod allowance;
 mod attempts;
 pub(super) mod budget;
 mod clamp_times;
@@ -21,9 +22,11 @@ use crate::{
     signal::Server,
 };
 
-pub use attempts::{Tries, attempts, begin_incident, in_this_incident, rerouted_enough};
-pub use budget::inherit_actions;
+pub use allowance::Allowance;
+pub use attempts::{Tries, attempts, begin_incident, give_back_restarts, in_this_incident, rerouted_enough};
+pub use budget::{CEILING_OF_POLICY, CEILING_OF_REPLICA, inherit_actions};
 pub use clamp_times::settled;
+pub use concurrency_locks::MOST_TOGETHER;
 
 pub use crate::policy::LONGEST;
 
@@ -53,10 +56,7 @@ pub struct Ask<'a> {
     pub services: Vec<String>,
     /// Whether the step is a dry run.
     pub simulated: bool,
-    /// Whether it takes only a lock, and no attempt or budget.
-    pub is_free: bool,
-    /// The remediations (uids) whose lock it takes over if no other is free, each with the time of its act.
-    pub outranked: Vec<(String, Server)>,
+    pub allowance: Allowance<'a>,
     /// When the last health of the slot began, if it lasted long enough to end an incident.
     pub long_health: Option<Server>,
     /// When the remediation should have ended.
@@ -90,17 +90,6 @@ pub struct Refused {
 /// Takes a concurrency lock, the budget and the attempt in one write. Alerts and dry runs take no lock and are only
 /// recorded.
 pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSpec, Refused> {
-    take_what_is_free(ledger, ask).or_else(|refused| {
-        let outranked = ledger.seats.iter().find_map(|lock| {
-            let (_, acted_at) = ask.outranked.iter().find(|(uid, _)| *uid == lock.remediation.uid)?;
-            Some(Claim { acted_at: Some(*acted_at), ..Claim::of(lock) })
-        });
-        let claim = outranked.filter(|_| refused.guard == Guard::MaxConcurrent).ok_or(refused)?;
-        take_what_is_free(&release(ledger, &claim, true, false), ask)
-    })
-}
-
-fn take_what_is_free(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSpec, Refused> {
     if let Some(mine) = ledger.actions.iter().find(|action| action.remediation == ask.remediation.uid) {
         if mine.simulated == ask.simulated {
             return Ok(ledger.clone());
@@ -120,9 +109,10 @@ fn take_what_is_free(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<Networ
     let mut next = claimed.map_err(|why| Refused { guard: Guard::Conflict, why })?;
     let before = record(ledger, &ask.policy.id.uid, ask.slot, ask.simulated);
     let previous_at = attempts::last_at(&before, ask.step);
-    let mut record = in_this_incident(before, ask.long_health, ask.now);
+    let record = in_this_incident(before, ask.long_health, ask.now);
+    let mut record = give_back_restarts(record, ask.policy, ask.allowance.long_work_at, ask.now);
     let refused = match ask.step.class() {
-        Class::Disruption if ask.is_free => disruption_refused(ledger, ask),
+        Class::Disruption if ask.allowance.is_free => disruption_refused(ledger, ask),
         Class::Disruption => attempt_refused(ask, &record).or_else(|| disruption_refused(ledger, ask)),
         Class::Request | Class::Resize => attempt_refused(ask, &record).or_else(|| request_refused(ledger, ask)),
         Class::Image => None,
@@ -143,7 +133,7 @@ fn take_what_is_free(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<Networ
         next.seats.push(LedgerSeat { since: ask.now.0, deadline: ask.deadline.0, previous_at, services, ..lock });
     }
     // Without a lock, nothing would show that a repeated request has been counted.
-    if ask.simulated || !(ask.step.changes_the_image() || ask.is_free) {
+    if ask.simulated || !(ask.step.changes_the_image() || ask.allowance.is_free) {
         attempts::count(&mut record, ask.step, i32::from(!again || ask.step.spends_budget()), ask.now.0);
     }
     match ask.step.class() {
@@ -163,7 +153,7 @@ fn take_what_is_free(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<Networ
         Ok(next)
     } else {
         // Removing an entry that a limit is based on would loosen that limit.
-        let why = "the ledger of the network is full: too many policies act on it";
+        let why = "the ledger of the network is full: it has had too many steps within a day";
         Err(Refused { guard: Guard::LedgerFull, why: why.into() })
     }
 }
@@ -174,7 +164,8 @@ fn attempt_refused(ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
         return Some(Refused { guard: Guard::Exhausted, why: format!("no {step} is left in this incident") });
     }
     let why = format!("the cooldown after the last {step} is not over");
-    tries.rests_until().is_some_and(|end| end > ask.now).then_some(Refused { guard: Guard::Cooldown, why })
+    let rests = !ask.allowance.skips_cooldown && tries.rests_until().is_some_and(|end| end > ask.now);
+    rests.then_some(Refused { guard: Guard::Cooldown, why })
 }
 
 fn request_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refused> {
@@ -194,6 +185,7 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refus
         of_network: ask.network_budget,
         slot: ask.slot,
         simulated: ask.simulated,
+        allowance: ask.allowance,
     };
     if let Some(spent) = spending.used_up(ask.now).filter(|_| ask.spends_budget()) {
         return refuse(Guard::Budget, spent.why);
@@ -207,7 +199,7 @@ fn disruption_refused(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Option<Refus
     let why = if ask.step == Step::Resync {
         resync_refused(ledger, ask.policy, ask.network_max, ask.slot)
     } else {
-        lock_refused(ledger, ask.policy, ask.network_max, ask.slot)
+        lock_refused(ledger, ask.policy, ask.network_max, ask.slot, &ask.allowance)
     };
     why.map(|why| Refused { guard: Guard::MaxConcurrent, why })
 }
@@ -295,7 +287,7 @@ pub fn release(ledger: &NetworkLedgerSpec, claim: &Claim<'_>, acted: bool, exhau
             next.actions.remove(index);
         }
     } else if acted {
-        // The budget stays spent. Another remediation may have taken over the lock.
+        // The budget stays spent. A process of an earlier release may have given the lock to another remediation.
         if let Some(record) = next.slots.iter_mut().find(|record| of_slot(record, false) && record.restarts > 0) {
             record.exhausted |= exhausted && action.is_some();
         }
@@ -355,7 +347,7 @@ fn put_record(ledger: &mut NetworkLedgerSpec, record: SlotRecord) {
 
 impl<'a> Ask<'a> {
     fn spends_budget(&self) -> bool {
-        self.step.spends_budget() && !self.is_free
+        self.step.spends_budget() && !self.allowance.is_free
     }
 
     /// What this request takes, so that it can be returned.

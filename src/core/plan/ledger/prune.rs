@@ -5,6 +5,7 @@ use mainstay_resources::{NetworkLedgerSpec, SlotRecord};
 use super::{
     Ask, HOUR, LONGEST,
     attempts::{attempts, last_step_at},
+    budget::stands_for,
 };
 use crate::{plan::Step, signal::Server};
 
@@ -15,11 +16,14 @@ const MOST_LOCKS: usize = 64;
 pub(super) const MOST_ACTIONS: usize = 256;
 pub(super) const MOST_SLOTS: usize = 256;
 
+/// The limits of a preset grow with its pods. With more actions than these, it leaves a quarter of the ledger to other policies.
+const FEW_ACTIONS: usize = 8;
+
 /// Removes entries that no limit is based on, and no more than necessary. Returns whether the ledger fits.
 pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
     // A limit of a later version may be based on any entry.
     if ledger.later_field().is_some() {
-        return fits(ledger);
+        return fits(ledger, 4);
     }
     // The budget windows of other policies are unknown, so that the longest possible one counts. At least one hour, because
     // an action also identifies a remediation that asks twice.
@@ -31,7 +35,10 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
         let locked = || seats.iter().any(|lock| lock.remediation.uid == action.remediation);
         ask.now.since(Server(action.at)) < window || locked()
     });
-    while !fits(ledger) {
+    let is_own = |policy: &String| *policy == ask.policy.id.uid;
+    let has_many = ledger.actions.iter().filter(|action| is_own(&action.policy)).count() > FEW_ACTIONS;
+    let quarters = if has_many && ask.spends_budget() && !ask.policy.written.budget { 3 } else { 4 };
+    while !fits(ledger, quarters) {
         let idle = |record: &SlotRecord| {
             Step::ALL.into_iter().all(|step| attempts(record, step) == 0) && !record.paged && !record.exhausted
         };
@@ -43,9 +50,21 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
         // The re-routings of a large outage must leave room for restarts. One too many of them can be undone.
         let only_rerouted =
             |record: &SlotRecord| !ask.simulated && idle(&SlotRecord { reroutes: 0, ..record.clone() });
+        // Its next fault would give those restarts back.
+        let was_helped = |record: &SlotRecord| {
+            let (written, slot) = (ask.policy.written, stands_for(&record.slot));
+            let mut own = ledger.actions.iter().filter(|action| is_own(&action.policy) && action.slot == slot);
+            is_own(&record.policy)
+                && !(written.attempts || written.cooldown)
+                && only_rerouted(&SlotRecord { restarts: 0, ..record.clone() })
+                && ask.allowance.results.is_some()
+                && own.all(|action| !ask.allowance.counts(action))
+        };
         let forgettable = (0..ledger.slots.len()).filter(|index| {
             let record = &ledger.slots[*index];
-            (idle(record) || over(record) || only_rerouted(record)) && !is_asking(record) && !held(record)
+            (idle(record) || over(record) || only_rerouted(record) || was_helped(record))
+                && !is_asking(record)
+                && !held(record)
         });
         let rank = |record: &SlotRecord| (!idle(record) && !over(record), record.last_at);
         if let Some(index) = forgettable.min_by_key(|index| rank(&ledger.slots[*index])) {
@@ -65,9 +84,11 @@ fn forget_simulated(ledger: &mut NetworkLedgerSpec) -> bool {
     ledger.slots.len() + ledger.actions.len() < before
 }
 
-fn fits(ledger: &NetworkLedgerSpec) -> bool {
+/// Whether it fits into so many quarters of its room.
+fn fits(ledger: &NetworkLedgerSpec, quarters: usize) -> bool {
+    let is_within = |used: usize, most: usize| 4 * used <= quarters * most;
     ledger.seats.len() <= MOST_LOCKS
-        && ledger.actions.len() <= MOST_ACTIONS
-        && ledger.slots.len() <= MOST_SLOTS
-        && serde_json::to_vec(ledger).is_ok_and(|json| json.len() <= MOST_BYTES)
+        && is_within(ledger.actions.len(), MOST_ACTIONS)
+        && is_within(ledger.slots.len(), MOST_SLOTS)
+        && serde_json::to_vec(ledger).is_ok_and(|json| is_within(json.len(), MOST_BYTES))
 }

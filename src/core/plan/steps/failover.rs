@@ -43,7 +43,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
     checks: &[
         (Guard::Moved, failover::moved),
         (Guard::Cause, failover::cause),
-        (Guard::WarmUp, start::pod_warms_up),
+        // The signing record shows whether a member is ready, and the commits whether it signs.
+        (Guard::WarmUp, |facts| start::pod_warms_up(facts).filter(|_| facts.policy.written.warm_up)),
         (Guard::Failover, failover::helps),
     ],
     limits: |escalation| {
@@ -83,7 +84,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
 
 fn write_settings(escalation: &Escalation, remediation: &mut Value) {
     let Some(FailoverStep { group, first, within, attempts, cooldown }) = &escalation.failover else { return };
-    remediation["failover"] = json!({"group": group, "within": duration(*within), "attempts": attempts, "cooldown": duration(*cooldown)});
+    remediation["failover"] = json!({"group": group, "within": duration(*within)});
+    if *attempts != FailoverStep::UNLIMITED {
+        remediation["failover"]["attempts"] = json!(attempts);
+    }
+    if *cooldown > 0 {
+        remediation["failover"]["cooldown"] = json!(duration(*cooldown));
+    }
     if *first {
         remediation["failover"]["first"] = json!(true);
     }

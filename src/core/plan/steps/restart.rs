@@ -9,7 +9,7 @@ use crate::{
     health::HealthState,
     plan::{
         Facts, Guard, escalation,
-        guards::{checks, start, trial},
+        guards::{start, trial},
     },
     policy::{Escalation, RestartStep, words::duration},
     signal::Mono,
@@ -39,8 +39,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::Exhausted, escalation::restarts_exhausted),
         (Guard::MinHealthy, trial::min_healthy),
         (Guard::Cooldown, |facts| escalation::cooldown(facts, Step::Restart).filter(|_| !only_reconnects(facts))),
-        (Guard::Budget, |facts| checks::budget(facts).filter(|_| !only_reconnects(facts))),
-        (Guard::Storm, |facts| checks::storm(facts).filter(|_| !only_reconnects(facts))),
+        (Guard::Correlated, trial::correlated),
         (Guard::WarmUp, |facts| {
             let has_started =
                 matches!(facts.target.start, Start::Done | Start::JustOpened(_)) && !facts.policy.written.warm_up;

@@ -175,7 +175,8 @@ fn guards_that_protect_pods_do_not_block_a_failover() {
     let halted = signs().with(|given| given.chain.risen_at = ago(HOUR));
     assert_eq!(halted.holding(Step::Failover), [Guard::NetworkStalled], "another signer would not help");
     let young = signs().pod(|pod| pod.age = MINUTE);
-    assert_eq!(young.holding(Step::Failover), [Guard::WarmUp]);
+    assert_eq!(young.holding(Step::Failover), []);
+    assert_eq!(young.with(|given| given.policy.written.warm_up = true).holding(Step::Failover), [Guard::WarmUp]);
 }
 
 #[test]

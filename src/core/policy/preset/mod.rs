@@ -155,10 +155,10 @@ mod tests {
     }
 
     #[test]
-    fn signing_roles_are_restarted_once_and_one_at_a_time() {
+    fn signing_roles_are_restarted_one_at_a_time_and_again_only_if_that_has_helped() {
         for (family, role, preset) in all().filter(|(_, role, _)| matches!(role, Role::Validator | Role::Signer)) {
             let restart = preset.escalation.restart.expect("a step");
-            assert_eq!((restart.attempts, preset.limits.max_concurrent), (1, 1), "{family:?} {role:?}");
+            assert_eq!((restart.only_if_helped, preset.limits.max_concurrent), (true, 1), "{family:?} {role:?}");
         }
     }
 

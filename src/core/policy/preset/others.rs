@@ -112,8 +112,7 @@ pub(super) fn oracle(family: Family) -> Preset {
         Family::EthereumExecution => vec![source("health", SourceKind::Chainlink(PortName::Number(6688)))],
         _ => vec![scrape(9090, "/metrics", Exporter::Pyth)],
     };
-    let boldness =
-        Restarts { attempts: 1, cooldown: 30 * MINUTE, hourly: 1, warm_up: 3 * MINUTE, ..Restarts::PLAIN };
+    let boldness = Restarts { cooldown: 30 * MINUTE, hourly: 1, warm_up: 3 * MINUTE, ..Restarts::PLAIN };
     Preset {
         sources,
         rules: vec![

@@ -99,7 +99,7 @@ impl Restarts {
     /// eviction.
     pub const SIGNS: Self = Self {
         method: RestartMethod::Delete,
-        attempts: 1,
+        attempts: 2,
         cooldown: 30 * MINUTE,
         hourly: 1,
         daily: 3,

@@ -127,15 +127,24 @@ impl Referee<'_> {
     }
 
     /// Whether a pod that looks well may be restarted once: all that need it fail, one of them despite its own restart, and
-    /// it is no member of a threshold.
+    /// it is no member of a threshold. Of several nodes that they share, all others have to work meanwhile.
     fn is_fair_trial(&self, fleet: &Fleet<'_>, index: usize) -> bool {
         let workload_of = |node: usize| fleet.nodes[node].workload.map(|workload| &self.drill.workloads[workload]);
         let Some(own) = workload_of(index) else { return false };
         let ordinal = |node: usize| fleet.nodes[node].name.rsplit('-').next();
+        let mut siblings =
+            (0..fleet.nodes.len()).filter(|node| fleet.nodes[*node].workload == fleet.nodes[index].workload);
+        let has_its_turn =
+            own.role != Role::Signer && siblings.all(|node| self.histories[node].work == Some(Work::Works));
         let is_client = |node: &usize| {
             workload_of(*node).is_some_and(|client| {
                 client.needs(own)
-                    && (own.pods == 1 || (client.pods == own.pods && ordinal(*node) == ordinal(index)))
+                    && (own.pods == 1
+                        || if client.pairs_by_ordinal_with(own) {
+                            ordinal(*node) == ordinal(index)
+                        } else {
+                            has_its_turn
+                        })
             })
         };
         let clients = || (0..fleet.nodes.len()).filter(is_client).map(|client| &self.histories[client]);

@@ -3,6 +3,7 @@
 use mainstay_core::{
     plan::Step,
     policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep, preset},
+    snapshot::{time_of_relapse, time_to_have_helped},
 };
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,
@@ -59,13 +60,23 @@ impl Page {
             self.line(&within, own(|restart| restart.within.is_some()));
             let again =
                 if step.only_if_helped && step.attempts > 1 { ", again only if the last helped" } else { "" };
-            let attempts = format!("  at most {} in one incident{again}", times(step.attempts));
+            let period = if policy.written.attempts {
+                "in one incident".into()
+            } else {
+                format!("until it has worked for {}", duration(time_to_have_helped(policy.role)))
+            };
+            let attempts = format!("  at most {} {period}{again}", times(step.attempts));
             self.from(
                 &attempts,
                 own(|restart| restart.attempts.is_some()),
-                "a third restart does not help where two did not; signers get one",
+                "a third restart does not help where two did not",
             );
-            let rest = format!("  cooldown of {} after the first", duration(step.cooldown));
+            let unless = if policy.written.cooldown || policy.written.attempts {
+                String::new()
+            } else {
+                format!(", unless it has worked for {} since", duration(time_of_relapse(policy.role)))
+            };
+            let rest = format!("  cooldown of {} after the first{unless}", duration(step.cooldown));
             self.from(
                 &rest,
                 own(|restart| restart.cooldown.is_some()),
@@ -139,14 +150,14 @@ impl Page {
             own(|failover| failover.within.is_some()),
             "a signer has ten seconds to seal its term; a failover that takes minutes needs an operator",
         );
-        self.line(
-            &format!("  at most {} in one incident", times(step.attempts)),
-            own(|failover| failover.attempts.is_some()),
-        );
-        self.line(
-            &format!("  cooldown of {} after each", duration(step.cooldown)),
-            own(|failover| failover.cooldown.is_some()),
-        );
+        if step.attempts == FailoverStep::UNLIMITED {
+            self.line("  whenever a standby is fit, within the budget", false);
+        } else {
+            self.line(&format!("  at most {} in one incident", times(step.attempts)), true);
+        }
+        if step.cooldown > 0 {
+            self.line(&format!("  cooldown of {} after each", duration(step.cooldown)), true);
+        }
     }
 
     fn job(&mut self, escalation: Option<&Remediation>, step: &JobStep) {

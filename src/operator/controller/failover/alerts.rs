@@ -171,8 +171,8 @@ fn firing(
         kind: FailoverAlertKind::KeyMissing,
         title: "some of its keys do not sign",
         text: format!(
-            "the validator client in {pod} has refused or lost keys, or their key stores are gone. The log of its signer \
-             names them and says why: check their key stores and passwords"
+            "the validator client in {pod} has refused or lost keys, or was not given them. The log of its signer \
+             names them and says why: check their key stores and passwords, and the clock of its machine"
         ),
     });
     let unknown_request = memory.unknown_requests.pod.as_deref().map(describe_unknown_request);

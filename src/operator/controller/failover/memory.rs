@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use mainstay_analysis::incidents::signer::SIGNS_AGAIN;
 use mainstay_core::signal::Mono;
 use mainstay_resources::FailoverGroup;
 use mainstay_signing::{
@@ -28,6 +29,10 @@ pub struct Watched {
     waits_since: Option<Mono>,
     /// Why a container did not stay up, and when that was seen last.
     not_up: Option<(String, Mono)>,
+    /// The claims and the ceiling of the record as it was read last.
+    claimed: Option<(u64, u64)>,
+    /// The ceiling that a killed process of the active signer has left, above which its successor signs.
+    pub(super) resumes_above: u64,
     /// Who signed last.
     pub(super) former: Option<String>,
     /// Who signed before that.
@@ -67,6 +72,15 @@ pub struct Watched {
 }
 
 impl Watched {
+    /// Why the active signer does not sign yet, while the chain is below its floor.
+    pub(super) fn describe_wait_for_floor(&self, head: u64, floor: u64) -> Option<String> {
+        // The known head is a poll old.
+        (head + 2 < floor && self.signatures.are_on_chain != Some(true)).then(|| {
+            let why = format!("an earlier process may have signed up to {floor}");
+            format!("{SIGNS_AGAIN} {}, because {why}; a failover would not be sooner", floor + 1)
+        })
+    }
+
     /// Updates everything that depends on when a record was seen first.
     pub(super) fn note(&mut self, record: &Record, now: Mono) {
         if self.term != Some(record.term) {
@@ -77,7 +91,13 @@ impl Watched {
             self.unknown_requests = UnknownRequests::default();
             self.signatures = super::signatures::Signatures::default();
             self.before.clone_from(&self.former);
+            (self.claimed, self.resumes_above) = (None, 0);
         }
+        let claims = u64::from(record.claims);
+        if let Some((_, ceiling)) = self.claimed.filter(|(before, _)| (1..claims).contains(before)) {
+            self.resumes_above = ceiling.min(record.ceiling.0);
+        }
+        self.claimed = Some((claims, record.ceiling.0));
         if let Some(holder) = record.holder() {
             self.former = Some(holder.pod.member.clone());
         }

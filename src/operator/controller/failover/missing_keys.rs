@@ -1,8 +1,6 @@
 //! Whether the active signer's validator client lacks some of its keys. The others sign, so only that signer knows.
 
-use mainstay_core::signal::Mono;
-
-use super::{observe::Observation, signer_metrics::SignerMetrics};
+use super::{observe::Observation, signer_metrics::LastAsked};
 use crate::controller::context::Context;
 
 /// The time between two requests (milliseconds).
@@ -11,7 +9,7 @@ const EVERY: u64 = 15_000;
 /// What the signer of one signing term has reported.
 #[derive(Clone, Debug, Default)]
 pub struct MissingKeys {
-    asked: Option<Mono>,
+    asked: LastAsked,
     last_answer: bool,
     /// The name of its pod, while keys are missing there.
     pub pod: Option<String>,
@@ -20,12 +18,7 @@ pub struct MissingKeys {
 impl MissingKeys {
     /// Asks the active signer, if it is time. No answer changes nothing.
     pub async fn ask(&mut self, ctx: &Context, seen: &Observation) {
-        let now = ctx.clock.mono();
-        if self.asked.is_some_and(|asked| now.since(asked) < EVERY) {
-            return;
-        }
-        self.asked = Some(now);
-        if let Some((pod, metrics)) = SignerMetrics::read_active(ctx, seen).await
+        if let Some((pod, metrics)) = self.asked.read(ctx, seen, EVERY).await
             && let Some(answer) = metrics.needs_a_person()
         {
             self.note(pod, answer);

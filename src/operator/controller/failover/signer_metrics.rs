@@ -5,6 +5,8 @@ use std::{net::SocketAddr, time::Duration};
 use mainstay_core::pod::PodView;
 use mainstay_net::Deadline;
 
+use mainstay_core::signal::Mono;
+
 use super::observe::Observation;
 use crate::controller::{chain_nodes::address, context::Context};
 
@@ -20,12 +22,6 @@ impl SignerMetrics {
         let url = format!("http://{}/metrics", SocketAddr::from(address(pod, "gate", PORT)?));
         let answer = ctx.probes.get(&url, Deadline::within(WITHIN), PAGE_CAP).await.ok()?;
         String::from_utf8(answer.body).ok().map(Self)
-    }
-
-    /// Those of the active signer, with the name of its pod.
-    pub async fn read_active<'a>(ctx: &Context, seen: &'a Observation) -> Option<(&'a str, Self)> {
-        let (_, pod) = seen.pods.iter().find(|(_, pod)| seen.is_active(pod))?;
-        Some((&pod.name, Self::read(ctx, pod).await?))
     }
 
     /// Since its process has started. `None` if the page is not that of a signer.
@@ -49,5 +45,27 @@ impl SignerMetrics {
 
     fn find_flag(&self, prefix: &str) -> Option<bool> {
         self.0.lines().find_map(|line| line.strip_prefix(prefix)).map(|value| value == "1")
+    }
+}
+
+/// When the active signer was last asked for its metrics.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct LastAsked(Option<Mono>);
+
+impl LastAsked {
+    /// Its metrics with the name of its pod, at most once in `every` milliseconds.
+    pub async fn read<'a>(
+        &mut self,
+        ctx: &Context,
+        seen: &'a Observation,
+        every: u64,
+    ) -> Option<(&'a str, SignerMetrics)> {
+        let now = ctx.clock.mono();
+        if self.0.is_some_and(|asked| now.since(asked) < every) {
+            return None;
+        }
+        self.0 = Some(now);
+        let (_, pod) = seen.pods.iter().find(|(_, pod)| seen.is_active(pod))?;
+        Some((&pod.name, SignerMetrics::read(ctx, pod).await?))
     }
 }

@@ -1,8 +1,6 @@
 //! Whether the active remote signer has refused requests that it does not know. Its votes go on, so only that signer knows.
 
-use mainstay_core::signal::Mono;
-
-use super::{observe::Observation, signer_metrics::SignerMetrics};
+use super::{observe::Observation, signer_metrics::LastAsked};
 use crate::controller::context::Context;
 
 /// The time between two requests (milliseconds). A signer that does not answer delays the reconcile.
@@ -11,7 +9,7 @@ const EVERY: u64 = 60_000;
 /// What the signer of one signing term has reported.
 #[derive(Clone, Debug, Default)]
 pub struct UnknownRequests {
-    asked: Option<Mono>,
+    asked: LastAsked,
     /// The name of its pod, if it has refused any. The next one may be days away, so this lasts as long as its process.
     pub pod: Option<String>,
 }
@@ -19,12 +17,7 @@ pub struct UnknownRequests {
 impl UnknownRequests {
     /// Asks the active signer, if it is time. No answer changes nothing.
     pub async fn ask(&mut self, ctx: &Context, seen: &Observation) {
-        let now = ctx.clock.mono();
-        if self.asked.is_some_and(|asked| now.since(asked) < EVERY) {
-            return;
-        }
-        self.asked = Some(now);
-        if let Some((pod, metrics)) = SignerMetrics::read_active(ctx, seen).await
+        if let Some((pod, metrics)) = self.asked.read(ctx, seen, EVERY).await
             && let Some(count) = metrics.count_unknown_requests()
         {
             self.pod = (count > 0).then(|| pod.to_owned());

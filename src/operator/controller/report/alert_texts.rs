@@ -8,12 +8,13 @@ use super::alerts::ConditionAlert;
 use crate::notify::Severity;
 
 /// Conditions that have an alert.
-pub(super) const POLICY: [ConditionAlert<'static>; 15] = [
+pub(super) const POLICY: [ConditionAlert<'static>; 16] = [
     caused(Cause::Key, ConditionType::DoubleSigned),
     // A pod is gone for a moment when it is replaced.
     ConditionAlert { after: 60_000, ..caused(Cause::Configuration, ConditionType::ReplicasReset) },
     warning(ConditionType::RunningOut),
     warning(ConditionType::RepairBlocked),
+    warning(ConditionType::Recurring),
     // The pod that has failed has an alert of its own, unless it was rolled back.
     warning(ConditionType::RolloutStopped),
     ConditionAlert { after: 24 * 3_600_000, ..warning(ConditionType::RollingOut) },

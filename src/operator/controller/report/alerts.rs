@@ -13,7 +13,7 @@ use mainstay_analysis::incidents::Account;
 use mainstay_core::{
     health::HealthState,
     signal::{Now, Wall},
-    snapshot::PolicySnapshot,
+    snapshot::{PolicySnapshot, TargetFacts, time_to_have_helped},
 };
 use mainstay_resources::reported::{AlertLabel, Cause, ConditionType, RemediationReason};
 use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase};
@@ -66,7 +66,10 @@ impl Subject {
                 let since = found.last_transition_time.0;
                 (now.wall.0 - since.as_millisecond() >= matter.after).then(|| {
                     let heading = (matter.severity, matter.title);
-                    self.notice(matter.key.name(), heading, found.message.clone(), since, matter.cause)
+                    let mut alert =
+                        self.notice(matter.key.name(), heading, found.message.clone(), since, matter.cause);
+                    alert.notice.can_wait = matter.kind == ConditionType::Recurring;
+                    alert
                 })
             };
             match (stands(next), stands(known)) {
@@ -149,8 +152,15 @@ impl Health {
             .all(|target| target.facts.health.kind == HealthState::Healthy && !target.facts.outage.lasts)
         {
             let policy = &snapshot.policy;
+            let is_repaired_again = |target: &TargetFacts| {
+                !policy.written.attempts
+                    && target.health_before >= time_to_have_helped(policy.role)
+                    && target.past.work_since_restart.is_some()
+            };
             Self::Healthy {
-                for_good: targets.iter().all(|target| target.facts.long_health(policy, now).is_some()),
+                for_good: targets.iter().all(|target| {
+                    target.facts.long_health(policy, now).is_some() || is_repaired_again(&target.facts)
+                }),
             }
         } else if targets.iter().any(|of| unknown_too_long(of.facts.health.kind, of.facts.health.since)) {
             Self::UnknownTooLong

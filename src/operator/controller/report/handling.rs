@@ -6,11 +6,12 @@ use mainstay_core::{
     health::HealthState,
     incident::{self, Handling, LONGEST_PATIENCE},
     plan::{
-        Decision, Guard, Step,
+        Decision, Guard, Refusal, Step,
         steps::{acted_at, standby},
     },
+    policy::Policy,
     signal::{Now, Server},
-    snapshot::{Pace, PolicySnapshot, SyncFacts},
+    snapshot::{Pace, PolicySnapshot, SyncFacts, TargetSnapshot},
 };
 use mainstay_resources::{NodeRemediation, Phase, reported::Cause};
 
@@ -25,6 +26,8 @@ const NEXT_STEP_WITHIN: u64 = 15_000;
 /// A verification is longer by the time in which the old pod ends. No page waits for more than the usual one (milliseconds).
 const USUAL_GRACE: u64 = 30_000;
 
+/// For so much longer than the patience of its role, a pod waits for the restart of another without a page (milliseconds).
+const TRIAL_ENDS_WITHIN: u64 = 30_000;
 /// A state sync that has no block after this time (milliseconds) may have found no snapshot.
 const STATE_WITHIN: u64 = 3_600_000;
 
@@ -49,6 +52,12 @@ pub(super) fn list_handling<'a>(
                 handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
             }
             Decision::Nothing => None,
+            Decision::Refused(refusal)
+                if awaits_trial(ctx, snapshot, target, refusal, now)
+                    || tries_partner(ctx, &snapshot.policy, target, now) =>
+            {
+                handling.insert(target.facts.slot.as_str(), Handling::Repairing)
+            }
             Decision::Refused(refusal) => handling.insert(
                 target.facts.slot.as_str(),
                 Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
@@ -102,12 +111,66 @@ pub(super) fn list_handling<'a>(
         } else if has_just_failed(entry, now)
             && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
             && matches!(next, Handling::Blocked(_))
-            && (step == Step::Resync || awaits_lock(decided, &entry.spec.target.slot))
+            && (step == Step::Resync
+                || awaits_lock(decided, &entry.spec.target.slot)
+                || !snapshot.policy.needs.is_empty())
         {
             *next = Handling::Repairing;
         }
     }
     handling
+}
+
+/// Whether only the restart of a sibling or a partner keeps it waiting, and has not for long. Its own may follow.
+fn awaits_trial(
+    ctx: &Context,
+    snapshot: &PolicySnapshot,
+    target: &TargetSnapshot,
+    refusal: &Refusal,
+    now: Now,
+) -> bool {
+    let (policy, facts) = (&snapshot.policy, &target.facts);
+    let breaches = facts.health.critical();
+    let lost = breaches.map(|finding| now.mono.since(finding.breach_since) + policy.time_unnoticed(finding)).max();
+    let has_time = lost.is_some_and(|lost| lost < incident::patience(policy.role) + TRIAL_ENDS_WITHIN);
+    let restarts = |name: &String| {
+        ctx.stores.remediations.list().iter().any(|entry| {
+            entry.spec.action.restart.is_some()
+                && !entry.phase().is_final()
+                && (entry.metadata.namespace.as_ref(), &entry.spec.policy.name)
+                    == (Some(&policy.id.namespace), name)
+        })
+    };
+    let passes = |guard| match guard {
+        Guard::MinHealthy | Guard::MaxConcurrent | Guard::TelemetryLost | Guard::Correlated => {
+            restarts(&policy.id.name)
+        }
+        Guard::Dependency => {
+            facts.dependency.as_ref().is_some_and(|of| of.until.is_some() || restarts(&of.policy))
+        }
+        _ => false,
+    };
+    let mut guards = refusal.results.iter().filter(|result| result.held.is_some()).map(|result| result.guard);
+    // The patience of a full node leaves enough time.
+    refusal.step == Some(Step::Restart)
+        && facts.past.is_idle
+        && !policy.serves_clients()
+        && has_time
+        && guards.all(passes)
+}
+
+/// Whether its own restart has failed, and that of a pod which it needs has just begun.
+fn tries_partner(ctx: &Context, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {
+    let is_trial = |entry: &Arc<NodeRemediation>| {
+        let created = entry.metadata.creation_timestamp.as_ref().map(|at| Server(at.0.as_millisecond()));
+        entry.spec.action.restart.is_some()
+            && entry.metadata.namespace.as_ref() == Some(&policy.id.namespace)
+            && policy.needs.iter().any(|need| need.policy == entry.spec.policy.name)
+            && created.is_some_and(|at| now.server.since(at) < 2 * TRIAL_ENDS_WITHIN)
+    };
+    target.facts.restart_has_failed
+        && !policy.needs.is_empty()
+        && ctx.stores.remediations.list().iter().any(is_trial)
 }
 
 /// Whether its node has no block yet and shows no progress, as in a state sync, while another pod does the work.

@@ -8,7 +8,7 @@ use std::{
 };
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
-use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages};
+use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages, signer::is_standby};
 use mainstay_core::{
     health::HealthState,
     incident::{Extent, Handling, Observations, OtherIncident, Outage, Outages, POLICY_PAGE, Urgency},
@@ -76,6 +76,14 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
         all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
     };
     let mut seen = ctx.fleet().observations(snapshot, now.mono);
+    if matches!(snapshot.policy.role, Role::Validator | Role::Signer) {
+        let groups = list_groups(ctx);
+        let members = groups
+            .iter()
+            .flat_map(|group| &group.spec.members)
+            .filter_map(mainstay_resources::FailoverMember::pod_name);
+        seen.standbys = members.filter(|pod| is_standby(&groups, &key.namespace, pod)).collect();
+    }
     let client = &ctx.clients.actuator;
     // A failed read leaves a cause less exact, and delays no alert.
     for machine in machines.into_iter().take(MOST_READS) {

@@ -7,7 +7,7 @@ use mainstay_core::{
     incident::LONGEST_PATIENCE,
     policy::Key,
     signal::{Mono, Signal},
-    snapshot::PolicySnapshot,
+    snapshot::{PolicySnapshot, RECURRING},
 };
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 
@@ -39,11 +39,38 @@ pub(super) fn conditions(
             ConditionReason::ReadFailed,
             describe_unchecked_signatures(ctx, snapshot, now).or_else(|| kept(ConditionType::SignaturesUnknown)),
         ),
+        (ConditionType::Recurring, ConditionReason::FaultReturns, describe_recurring_faults(snapshot, known)),
         (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
     ];
     all.into_iter().filter_map(|(kind, reason, message)| {
         Some(NewCondition { kind, holds: Some(true), reason, message: message? })
     })
+}
+
+/// A replica stays in it until a day has passed without a repair, so that its alert does not end and begin again.
+fn describe_recurring_faults(snapshot: &PolicySnapshot, known: &[Condition]) -> Option<String> {
+    let before = ConditionType::Recurring.find_true(known).map_or("", |condition| &condition.message);
+    let replicas = snapshot.targets.iter().filter_map(|target| {
+        let recurrence = target.recurrence.as_ref()?;
+        let subject = format!("replica {} ", target.facts.slot);
+        (recurrence.repairs >= RECURRING || before.contains(&subject)).then(|| {
+            let count =
+                if recurrence.repairs == 1 { "once".to_owned() } else { format!("{} times", recurrence.repairs) };
+            let change = recurrence.change.as_ref().map(|change| format!(", and never before {change}"));
+            (
+                &target.facts.slot,
+                format!("{subject}was repaired {count} within a day{}", change.unwrap_or_default()),
+            )
+        })
+    });
+    let Some(list) = listed(replicas.collect::<std::collections::BTreeMap<_, _>>().into_values()) else {
+        // During a restart, the replica has no pod.
+        let is_there =
+            snapshot.targets.iter().any(|target| before.contains(&format!("replica {} ", target.facts.slot)));
+        return (!before.is_empty() && !is_there && !snapshot.results.is_empty()).then(|| before.to_owned());
+    };
+
+    Some(format!("{list}. What to do: it can wait; look for the cause in its logs and in what has changed"))
 }
 
 fn backlog(snapshot: &PolicySnapshot) -> Option<String> {

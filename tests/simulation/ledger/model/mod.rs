@@ -45,6 +45,24 @@ fn two_operators_never_exceed_a_limit() {
 }
 
 #[test]
+fn two_operators_keep_a_written_limit_after_a_trial() {
+    for system in [System::one_at_a_time(), System::one_action()] {
+        assert_eq!(violated_properties(system.after_a_trial()), Vec::<&str>::new());
+    }
+}
+
+#[test]
+fn mutation_a_written_limit_taken_for_that_of_the_preset() {
+    for (system, property) in
+        [(System::one_at_a_time(), system::CONCURRENCY), (System::one_action(), system::BUDGET)]
+    {
+        let mut system = system.after_a_trial();
+        system.policy.written = mainstay_core::policy::Written::default();
+        assert_violates(system, Mutation::None, property);
+    }
+}
+
+#[test]
 fn every_step_survives_crashes_and_the_emergency_stop_at_every_stage() {
     for step in Step::ALL {
         assert_eq!(violated_properties(System::alone().with_step(step)), Vec::<&str>::new(), "{step:?}");

@@ -11,7 +11,7 @@ use mainstay_core::{
     policy::{BudgetLimit, Policy},
     remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome, Progress},
     signal::{Mono, Server},
-    snapshot::{PodFacts, PodPresent},
+    snapshot::{PodFacts, PodPresent, Results, StepResult},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef};
 
@@ -54,6 +54,9 @@ pub struct System {
     /// For each process, the remediation that it works on.
     pub processes: &'static [usize],
     pub policy: Policy,
+    /// Whether every process believes that a trial has passed, and that each step of the other has helped.
+    pub has_trial: bool,
+    pub results: Results,
 }
 
 /// A remediation in the API server.
@@ -131,7 +134,31 @@ impl System {
         policy.limits.max_concurrent = u32::try_from(limits.at_once).expect("few");
         let actions = u32::try_from(limits.actions).expect("few");
         policy.limits.budget = vec![BudgetLimit { actions, per: 3_600_000 }];
-        Self { mutation: Mutation::None, limits, step: Step::Restart, processes, policy }
+        Self {
+            mutation: Mutation::None,
+            limits,
+            step: Step::Restart,
+            processes,
+            policy,
+            has_trial: false,
+            results: Results::new(),
+        }
+    }
+
+    /// The same system with limits that a user wrote, and processes that are spared all that the presets can spare.
+    pub fn after_a_trial(mut self) -> Self {
+        (self.policy.written.budget, self.policy.written.max_concurrent) = (true, true);
+        Self { has_trial: true, results: SLOTS.map(|uid| (uid.to_owned(), StepResult::Helped)).into(), ..self }
+    }
+
+    fn allowance(&self) -> ledger::Allowance<'_> {
+        ledger::Allowance {
+            results: Some(&self.results),
+            is_idle: self.has_trial,
+            further_actions: u32::from(self.has_trial),
+            goes_ahead: self.has_trial,
+            ..ledger::Allowance::default()
+        }
     }
 
     /// The same system for another step than a restart.
@@ -149,8 +176,7 @@ impl System {
             installation: "us",
             policy: &self.policy,
             network_max: self.policy.limits.max_concurrent,
-            is_free: false,
-            outranked: Vec::new(),
+            allowance: self.allowance(),
             network_budget: &[],
             remediation: RemediationRef {
                 namespace: "cosmos".into(),
@@ -193,10 +219,17 @@ impl System {
             of_network: &[],
             slot: SLOTS[which],
             simulated: false,
+            allowance: self.allowance(),
         };
         let record = ledger::record(&before, "p", SLOTS[which], false);
         let tries = ledger::Tries::of(self.step, &self.policy.escalation, &record);
-        let lock = ledger::lock_refused(&before, &self.policy, self.policy.limits.max_concurrent, SLOTS[which]);
+        let lock = ledger::lock_refused(
+            &before,
+            &self.policy,
+            self.policy.limits.max_concurrent,
+            SLOTS[which],
+            &self.allowance(),
+        );
         let refused = if held {
             // A guard that ends the step. Waiting for one leaves the same state as a crash, which is tried anyway.
             Some(Guard::Paused)

@@ -1,13 +1,21 @@
 //! Removes the pod, or restarts only its container if the pod has data that would end with it.
 
 use mainstay_core::{
+    plan::steps::acted_at,
     policy::SourceKind,
     remediation::{Observation, Outcome},
+    snapshot::Pace,
 };
-use mainstay_resources::{RestartMethod, policy::Matching};
+use mainstay_resources::{
+    RestartMethod,
+    policy::{Matching, Role},
+};
 
 use super::{Perform, RunningRemediation, no_action};
 use crate::cluster;
+
+/// Milliseconds from the restart of a validator. The trial of its signer then comes before its page is due.
+const SIGNS_WITHIN: u64 = 100_000;
 
 pub(super) struct Restart;
 
@@ -26,7 +34,7 @@ impl Perform for Restart {
     }
 
     async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        if let Some(why) = find_next_switch(running) {
+        if let Some(why) = find_idle_validator(running).or_else(|| find_next_switch(running)) {
             return Observation::Failed(why);
         }
         let pod = running.cached_pod().filter(|pod| !pod.terminating);
@@ -63,6 +71,29 @@ async fn truncate_execution_client(running: &RunningRemediation<'_>) {
         }
         Err(why) => tracing::info!(pod = pod.name, why, "the execution client has dropped no blocks"),
     }
+}
+
+/// A validator that has started and does not sign gains nothing by more waiting, and what it needs is tried next.
+fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
+    let (ctx, entry, key) = (running.ctx, &running.object, running.policy_key());
+    let (target, now) = (&entry.spec.target, ctx.now());
+    let policy = ctx.stores.policies.get(&key.namespace, &key.name)?;
+    let restart = policy.spec.remediation.as_ref().and_then(|steps| steps.restart.as_ref());
+    if policy.spec.role != Role::Validator || restart.is_some_and(|restart| restart.within.is_some()) {
+        return None;
+    }
+    let idle_client = ctx.fleet().find_idle_replacement(&key, &target.slot, &target.uid, now.mono);
+    idle_client.or_else(|| {
+        let mut needed =
+            policy.spec.needs.iter().filter_map(|need| ctx.stores.policies.get(&key.namespace, &need.policy));
+        needed.find(|needed| needed.spec.role == Role::Signer)?;
+        acted_at(entry).filter(|at| now.server.since(*at) >= SIGNS_WITHIN)?;
+        let new = running.snapshot()?.targets.into_iter().find(|new| new.facts.slot == target.slot)?;
+        (new.pod.has_started_since(entry)
+            && new.facts.pace == Some(Pace::InStepWithoutSigning)
+            && new.facts.dependency.is_none())
+        .then(|| format!("{}: it follows the chain, and still does not sign", new.pod.name))
+    })
 }
 
 /// A client that was restarted onto a node that fails too will not recover, and its next restart must not wait.

@@ -1,0 +1,245 @@
+//! Whether restarts and failovers have helped, by the journal and the health of their replicas.
+
+use std::{collections::BTreeMap, sync::Arc};
+
+use mainstay_resources::{NodeRemediation, Phase};
+
+use super::{Health, PolicyEntry, TargetEntry, releases::mono_of};
+use crate::{
+    health::{Finding, HealthState},
+    plan::steps::{acted_at, changed_at},
+    pod::Place,
+    policy::{Condition, Policy},
+    signal::{Mono, Now, Server, Signal},
+    snapshot::{Pace, PastFacts, PolicySnapshot, Results, StepResult, TargetSnapshot, Trial, time_to_have_helped},
+};
+
+/// Milliseconds.
+pub(super) const DAY: u64 = 86_400_000;
+/// An older restart of a sibling (milliseconds) is no trial. The slowest preset verifies one for 45 minutes.
+const TRIAL_COUNTS_FOR: u64 = 3_600_000;
+/// A sibling has to work for this long (milliseconds) while the target still fails. Otherwise their common cause may have ended.
+const TRIAL_WORKS_FOR: u64 = 4_000;
+/// A new process has seen a pod that works within this time (milliseconds).
+const SEEN_WITHIN: u64 = 60_000;
+
+/// The steps that were taken, each with its time, oldest first.
+type Steps<'a> = Vec<(Server, &'a NodeRemediation)>;
+
+/// The last restart of a replica that has a pod.
+struct LastRestart<'a> {
+    step: &'a NodeRemediation,
+    at: Mono,
+    /// The pod that it has made.
+    replacement: Option<&'a TargetSnapshot>,
+}
+
+pub(super) fn list_taken<'a>(policy: &Policy, journal: &'a [Arc<NodeRemediation>]) -> Steps<'a> {
+    let own = journal.iter().filter(|step| step.serves(&policy.id));
+    let mut taken: Steps<'_> = own.filter_map(|step| Some((acted_at(step)?, &**step))).collect();
+    taken.sort_by_key(|(at, _)| *at);
+    taken
+}
+
+impl PolicySnapshot {
+    /// Returns for each target when it last did its work.
+    pub(super) fn note_results(
+        &mut self,
+        entry: &PolicyEntry,
+        journal: &[Arc<NodeRemediation>],
+        now: Now,
+    ) -> Vec<Mono> {
+        let taken = list_taken(&self.policy, journal);
+        let mut restarts = BTreeMap::<&str, Steps<'_>>::new();
+        for (at, step) in taken.iter().filter(|(_, step)| step.spec.action.restart.is_some()) {
+            restarts.entry(&step.spec.target.slot).or_default().push((*at, step));
+        }
+        let signer = self.group.as_ref().and_then(|group| group.signer.as_ref());
+        let mut worked_at = Vec::with_capacity(self.targets.len());
+        for target in &mut self.targets {
+            let last = restarts.get(target.facts.slot.as_str()).and_then(|own| own.last());
+            let known = entry.targets.get(&target.facts.uid);
+            let periods = known.map(|known| list_work(entry, known, last, now)).unwrap_or_default();
+            worked_at.push(periods.iter().flatten().map(|(_, until)| *until).max().unwrap_or_default());
+            let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
+            let restarted_at = last.map(|(at, _)| mono_of(*at, now));
+            target.facts.past = describe_past(&self.policy, target, periods, restarted_at, is_standby);
+        }
+        let replicas: BTreeMap<_, _> = self
+            .targets
+            .iter()
+            .filter(|target| !target.pod.terminating && restarts.contains_key(target.facts.slot.as_str()))
+            .map(|target| (target.facts.slot.as_str(), target))
+            .collect();
+        let mut results = judge_failovers(&self.policy, &taken, now.server);
+        let mut last_restarts = Vec::new();
+        for (replica, own) in &restarts {
+            let Some(&(at, step)) = own.last() else { continue };
+            let replacement = replicas.get(replica).copied().filter(|target| target.pod.has_started_since(step));
+            let last = LastRestart { step, at: mono_of(at, now), replacement };
+            results.extend(judge_restarts(&self.policy, own, &last, now.server));
+            last_restarts.push(last);
+        }
+        let trials: Vec<_> = self
+            .targets
+            .iter()
+            .zip(&worked_at)
+            .map(|(target, worked_at)| find_trial(target, *worked_at, &last_restarts, now.mono))
+            .collect();
+        for (target, trial) in self.targets.iter_mut().zip(trials) {
+            // A member of a quorum that answers may only wait for the one that was tried.
+            let is_member = entry.targets.get(&target.facts.uid).is_some_and(|known| entry.has_member(known));
+            let may_wait = is_member && trial == Trial::Unrelated && !target.facts.hung;
+            target.facts.past.trial = if may_wait { Trial::Open } else { trial };
+        }
+        self.results = results;
+        worked_at
+    }
+}
+
+/// The last two periods in which a replica is known to have worked.
+fn list_work(
+    entry: &PolicyEntry,
+    target: &TargetEntry,
+    last_restart: Option<&(Server, &NodeRemediation)>,
+    now: Now,
+) -> [Option<(Mono, Mono)>; 2] {
+    // The time before this process counts as work: a restart too many costs less than a validator that stays down.
+    let verified_at = last_restart
+        .filter(|(_, step)| step.phase() == Phase::Succeeded)
+        .and_then(|(_, step)| changed_at(step))
+        .map(|at| mono_of(at, now))
+        .filter(|at| *at < entry.since);
+    let unseen = verified_at.map(|at| (at, entry.since));
+    let Some(Health { since, until, former }) = entry.history.health[target.slot] else { return [unseen, None] };
+    let is_first = since.since(entry.since) < SEEN_WITHIN;
+    let since = verified_at.filter(|_| is_first).unwrap_or(since);
+    let unnoticed = target.state.health().critical().map(|finding| entry.policy.time_unnoticed(finding)).max();
+    let unnoticed = unnoticed.unwrap_or(0);
+    // The first attestation after a restart is seen as late as the last one.
+    let restarted_at = last_restart
+        .filter(|(_, step)| {
+            step.phase() == Phase::Succeeded && entry.policy.counts_attestations() && unnoticed > 0
+        })
+        .map(|(at, _)| mono_of(*at, now))
+        .filter(|at| *at < since && former.is_none_or(|(_, until)| until < *at));
+    [former.or(unseen), Some((restarted_at.unwrap_or(since), Mono(until.0.saturating_sub(unnoticed))))]
+}
+
+impl Policy {
+    /// A rule on the age of the last work breaches only so long after that work (milliseconds): two epochs for a validator client.
+    pub fn time_unnoticed(&self, finding: &Finding) -> u64 {
+        let rule = self.rules.iter().find(|rule| rule.name == finding.rule);
+        match rule.map(|rule| (rule.signal, rule.condition)) {
+            Some((Signal::LastSignedAge | Signal::RelayEventsAge | Signal::FeedAge, Condition::Above(micros))) => {
+                micros.unsigned_abs() / 1_000
+            }
+            _ => 0,
+        }
+    }
+}
+
+fn describe_past(
+    policy: &Policy,
+    target: &TargetSnapshot,
+    periods: [Option<(Mono, Mono)>; 2],
+    restarted_at: Option<Mono>,
+    is_standby: bool,
+) -> PastFacts {
+    let (long, periods) = (time_to_have_helped(policy.role), || periods.into_iter().flatten());
+    let long_periods = periods().filter(|(since, until)| until.since(*since) >= long);
+    let work_since = |at: Mono| periods().map(|(since, until)| until.since(since.max(at))).max().unwrap_or(0);
+    PastFacts {
+        is_idle: is_standby || does_no_work(target),
+        is_standby,
+        long_work_at: long_periods.map(|(_, until)| Mono(until.0 - long)).max(),
+        work_since_restart: restarted_at.map(work_since),
+        trial: Trial::Open,
+    }
+}
+
+fn does_no_work(target: &TargetSnapshot) -> bool {
+    use Signal::{FeedOverdue, Head, LastSignedAge, Reachable, RelayEventsAge, RelayLag};
+    let stops_the_work = |finding: &Finding| {
+        !finding.intermittent
+            && matches!(
+                finding.signal,
+                Some(Reachable | Head | LastSignedAge | RelayEventsAge | RelayLag | FeedOverdue)
+            )
+    };
+    let mut firing = target.facts.health.firing().filter(|finding| !finding.clearing);
+    target.facts.pace != Some(Pace::Signs)
+        && firing.any(|finding| stops_the_work(finding) || target.live.pod.place() == Place::Out)
+}
+
+/// Whether the next fault began long enough after the success of a step.
+fn has_lasted(policy: &Policy, step: &NodeRemediation, next_fault: Server) -> bool {
+    // A validator client works for up to an epoch before it attests.
+    let began = if policy.counts_attestations() { acted_at(step) } else { changed_at(step) };
+    step.phase() == Phase::Succeeded
+        && began.is_some_and(|at| next_fault.since(at) >= time_to_have_helped(policy.role))
+}
+
+/// A failover has helped if the key then stayed with the new member.
+fn judge_failovers(policy: &Policy, taken: &Steps<'_>, now: Server) -> Results {
+    let failovers: Vec<_> = taken.iter().filter(|(_, step)| step.spec.action.failover.is_some()).collect();
+    let judge = |(index, (at, step)): (usize, &&(Server, &NodeRemediation))| {
+        let next = failovers.get(index + 1).map_or(now, |(at, _)| *at);
+        let result =
+            if has_lasted(policy, step, next) { StepResult::Helped } else { StepResult::UnprovenFailover };
+        Some((step.metadata.uid.clone().filter(|_| now.since(*at) < DAY)?, result))
+    };
+    failovers.iter().enumerate().filter_map(judge).collect()
+}
+
+/// `own`: those of one replica.
+fn judge_restarts(policy: &Policy, own: &Steps<'_>, last: &LastRestart<'_>, now: Server) -> Results {
+    let work = last.replacement.and_then(|target| target.facts.past.work_since_restart);
+    let judge = |(index, (at, step)): (usize, &(Server, &NodeRemediation))| {
+        let result = match own.get(index + 1) {
+            Some((_, next)) if has_lasted(policy, step, Server(next.spec.breach_at)) => StepResult::Helped,
+            None if work >= Some(time_to_have_helped(policy.role)) => StepResult::Helped,
+            None if last.find_working().is_some() => StepResult::Works,
+            _ => StepResult::Unproven,
+        };
+        Some((step.metadata.uid.clone().filter(|_| now.since(*at) < DAY)?, result))
+    };
+    own.iter().enumerate().filter_map(judge).collect()
+}
+
+impl LastRestart<'_> {
+    fn find_working(&self) -> Option<&TargetSnapshot> {
+        self.replacement.filter(|target| target.facts.health.kind == HealthState::Healthy)
+    }
+}
+
+/// A restart is the trial for the siblings that had stopped working before it.
+fn find_trial(target: &TargetSnapshot, worked_at: Mono, restarts: &[LastRestart<'_>], now: Mono) -> Trial {
+    let facts = &target.facts;
+    if !facts.past.is_idle || facts.health.kind != HealthState::Unhealthy {
+        return Trial::Open;
+    }
+    let of_siblings = || restarts.iter().filter(|restart| restart.step.spec.target.slot != facts.slot);
+    let trials = || of_siblings().filter(|restart| restart.at >= worked_at);
+    let failing = || facts.health.firing().filter(|finding| !finding.clearing);
+    let has_passed = |restart: &LastRestart<'_>| {
+        let Some(sibling) = restart.find_working().map(|sibling| &sibling.facts) else { return false };
+        let is_ended = |finding: &Finding| {
+            // An answer shows the end of a hang. The first attestation may take minutes more.
+            restart.step.spec.rules.contains(&finding.rule)
+                && (!sibling.never_healthy || finding.signal == Some(Signal::Reachable))
+                && finding.observed_at.since(sibling.health.since) >= TRIAL_WORKS_FOR
+        };
+        now.since(restart.at) < TRIAL_COUNTS_FOR && failing().any(is_ended)
+    };
+    let is_unhelped = |restart: &LastRestart<'_>| restart.find_working().is_none_or(|of| of.facts.never_healthy);
+    if trials().any(|restart| restart.step.phase() == Phase::Failed && is_unhelped(restart)) {
+        Trial::Open
+    } else if trials().any(has_passed) {
+        Trial::Passed
+    } else if trials().next().is_none() && of_siblings().any(is_unhelped) {
+        Trial::Unrelated
+    } else {
+        Trial::Open
+    }
+}

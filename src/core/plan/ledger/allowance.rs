@@ -1,0 +1,78 @@
+//! What a step is spared of the limits. Those of the presets protect pods that work, and count only what has not helped.
+//!
+//! All of it follows from the journal and the health of the pods, which a process may know late. The ledger does not rely on it
+//! for the limits that a user wrote, nor for the ceilings.
+
+use mainstay_resources::ActionRecord;
+
+use crate::{
+    plan::Step,
+    policy::{NetworkPlan, Policy},
+    signal::{Now, Server},
+    snapshot::{Results, StepResult, TargetFacts, Trial, time_of_relapse},
+};
+
+/// A budget has one more action for an idle pod, and for each so many pods of its policy.
+const PODS_PER_ACTION: u32 = 10;
+
+/// The default spares nothing.
+#[derive(Clone, Copy, Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "each is about another limit")]
+pub struct Allowance<'a> {
+    /// Whether it takes only a lock, and no attempt or budget.
+    pub is_free: bool,
+    /// When the replica last began to work for long enough to get its restarts back.
+    pub long_work_at: Option<Server>,
+    pub skips_cooldown: bool,
+    pub results: Option<&'a Results>,
+    pub is_failover: bool,
+    /// Whether its pod does no work.
+    pub is_idle: bool,
+    /// What the preset's budget has more.
+    pub further_actions: u32,
+    /// Whether it waits for no other replica and no storm, unless its policy says so: a failover, or a restart after a trial.
+    pub goes_ahead: bool,
+    /// Whether the Network's `maxConcurrent` holds all the same.
+    pub is_bound_by_network: bool,
+    /// The remediations (uids) whose lock it does not wait for.
+    pub outranks: &'a [String],
+}
+
+impl<'a> Allowance<'a> {
+    /// `pods`: the number of the policy's targets.
+    pub fn of(
+        step: Step,
+        target: &'a TargetFacts,
+        (policy, network): (&Policy, &NetworkPlan),
+        (results, pods): (&'a Results, u32),
+        now: Now,
+    ) -> Self {
+        let (past, is_restart, is_failover) = (&target.past, step == Step::Restart, step == Step::Failover);
+        let (is_idle, has_trial) = (is_restart && past.is_idle, is_restart && past.trial == Trial::Passed);
+        let has_worked = past.is_standby || past.work_since_restart >= Some(time_of_relapse(policy.role));
+        let long_work_at = past.long_work_at.filter(|_| !policy.written.attempts);
+        Self {
+            is_free: is_restart && target.only_reconnects,
+            long_work_at: long_work_at.map(|at| Server(now.server.0.saturating_sub_unsigned(now.mono.since(at)))),
+            skips_cooldown: is_restart && has_worked && !policy.written.cooldown && !policy.written.attempts,
+            results: Some(results),
+            is_failover,
+            is_idle,
+            further_actions: if has_trial { pods } else { u32::from(is_idle) * (1 + pods / PODS_PER_ACTION) },
+            goes_ahead: is_failover || has_trial,
+            is_bound_by_network: network.has_own_max_concurrent,
+            outranks: &target.outranks,
+        }
+    }
+
+    /// Whether an action counts against a limit of the preset. Failovers and restarts do not count against each other.
+    pub fn counts(&self, action: &ActionRecord) -> bool {
+        match self.results.and_then(|results| results.get(&action.remediation)) {
+            None => true,
+            Some(StepResult::Helped) => false,
+            Some(StepResult::Works) => !self.is_idle && !self.is_failover,
+            Some(StepResult::Unproven) => !self.is_failover,
+            Some(StepResult::UnprovenFailover) => self.is_failover,
+        }
+    }
+}

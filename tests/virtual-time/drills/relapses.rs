@@ -1,0 +1,98 @@
+//! A fault that returns: the limits of the presets count what did not help, and written ones count everything.
+
+use mainstay_demo::drill::{Outcome, Report};
+
+use super::{run, run_keeping_the_promises, times_of};
+
+const VALIDATOR: &str = "role: Validator";
+const HANGS: &str = "fault: hung, endedBy: [restart]";
+
+/// `workload`: its fields after the name.
+fn describe(workload: &str, events: &str, length: &str) -> String {
+    format!(
+        "network: {{references: 2}}, workloads: [{{name: pod, {workload}}}], events: [{events}], expect: repair, causes: [Hung], for: {length}"
+    )
+}
+
+fn hang_at(minutes: &[u64]) -> String {
+    minutes.iter().map(|at| format!("{{{HANGS}, at: {at}m}}")).collect::<Vec<_>>().join(", ")
+}
+
+fn list_outages(report: &Report) -> Vec<u64> {
+    let (faults, ends) = (times_of(report, "fault of pod-0"), times_of(report, "pod-0 works"));
+    faults.iter().filter_map(|fault| Some(ends.iter().find(|end| *end > fault)? - fault)).collect()
+}
+
+#[test]
+fn each_hang_ends_as_fast_as_the_first_with_one_alert_that_can_wait() {
+    for role in ["Validator", "Relayer"] {
+        let report =
+            run_keeping_the_promises(&describe(&format!("role: {role}"), &hang_at(&[0, 11, 22, 33]), "40m"));
+        let outages = list_outages(&report);
+        assert!(outages.len() == 4 && outages.iter().all(|outage| *outage <= outages[0] + 10), "{report:#?}");
+        assert_eq!((report.pages.len(), times_of(&report, "keeps returning").len()), (0, 1), "{report:#?}");
+    }
+}
+
+#[test]
+fn new_process_repairs_the_next_hang() {
+    // It starts just before the hang, or during it.
+    for down_at in ["21m", "1340s"] {
+        let events = format!("{}, {{fault: operatorDown, at: {down_at}, lasts: 5s}}", hang_at(&[0, 11, 22]));
+        assert_eq!(run(&describe(VALIDATOR, &events, "29m")).restarts, 3);
+    }
+}
+
+#[test]
+fn validator_that_no_restart_helps_for_long_is_paged() {
+    for (event, restarts) in [
+        ("{fault: hung}".to_owned(), 1),
+        (format!("{{{HANGS}, returnsAfter: 2m}}"), 1),
+        (format!("{{{HANGS}, returnsAfter: 5m}}"), 2),
+    ] {
+        let report = run(&describe(VALIDATOR, &event, "40m"));
+        assert_eq!((report.restarts, report.pages.len()), (restarts, 1), "{event}: {report:#?}");
+    }
+}
+
+#[test]
+fn ceiling_ends_a_loop_of_restarts_that_help() {
+    let report = run(&describe(VALIDATOR, &format!("{{{HANGS}, returnsAfter: 8m}}"), "270m"));
+    assert_eq!((report.restarts, report.pages.len()), (24, 1), "{:#?}", report.pages);
+    assert!(report.pages[0].text.contains("the ceiling for this target is used up"), "{:#?}", report.pages);
+}
+
+#[test]
+fn written_limits_count_restarts_that_have_helped() {
+    for limit in [
+        "remediation: {restart: {attempts: 1}, page: {}}",
+        "remediation: {restart: {cooldown: 30m}, page: {}}",
+        "guard: {budget: [{actions: 1, per: 1h}]}",
+        "guard: {budgetPerTarget: [{actions: 1, per: 1h}]}",
+    ] {
+        let report = run(&describe(&format!("{VALIDATOR}, policy: {{{limit}}}"), &hang_at(&[0, 14]), "19m"));
+        assert_eq!((report.restarts, report.pages.len()), (1, 1), "{limit}: {report:#?}");
+    }
+}
+
+#[test]
+fn release_with_which_a_stall_keeps_returning_is_undone() {
+    let workload =
+        "policy: {remediation: {rollout: {soak: 1m, rollbackTo: ['simulated:1.0']}, restart: {}, page: {}}}";
+    let events = "{fault: {rollout: {image: 'node:2'}}},
+        {fault: stalled, at: 12m, endedBy: [restart, rollback], returnsAfter: 12m}";
+    let report = run_keeping_the_promises(&describe(workload, events, "65m"));
+    assert_eq!((report.outcome, report.restarts, report.pages.len()), (Outcome::Repaired, 2, 0), "{report:#?}");
+    assert_eq!(times_of(&report, "starts with simulated:1.0").len(), 1, "{report:#?}");
+}
+
+#[test]
+fn validator_client_is_repaired_each_time_although_its_attestations_are_seen_late() {
+    for (event, restarts) in [("hung, returnsAfter: 11m", 5), ("missesDuties, returnsAfter: 20m", 3)] {
+        let report = run(&format!(
+            "network: {{family: EthereumConsensus, references: 2}}, expect: repair, for: 80m,
+             workloads: [{{name: pod, role: Validator, client: lighthouse}}], events: [{{endedBy: [restart], fault: {event}}}]"
+        ));
+        assert_eq!(report.restarts, restarts, "{event}: {report:#?}");
+    }
+}
