@@ -8,6 +8,7 @@ mod nodes;
 mod programs;
 mod protect;
 mod readme;
+mod relapses;
 mod relayers;
 mod repairs;
 mod repeated;

@@ -41,6 +41,27 @@ pub fn stop_signing<T>(key: &str, fault: impl FnOnce() -> T) -> T {
     result
 }
 
+/// Replaces `val-1` by a group that fails over first. Returns it with the address of its key.
+pub fn start_group(scenario: Scenario, kind: Kind) -> (Members, String) {
+    let key = read_key(&scenario, "val-1");
+    let members = Members::replacing_last_validator(scenario, kind);
+    members.adopt(&[]).expect("an adoption");
+    members.signing("a", 0);
+    let scenario = &members.scenario;
+    let fields = json!({"notify": ["test"],
+        "remediation": {"failover": {"group": "gated", "first": true}, "restart": {}, "page": {}}});
+    scenario.apply(vec![scenario.preset_policy("members", "Validator", &json!({"app": "gated"}), fields)]);
+    scenario.wait_until_healthy("members", 2);
+    (members, key)
+}
+
+pub fn assert_no_evidence(first_block: u64) {
+    let node = HUB.address(0);
+    for height in first_block..=HUB.head() {
+        assert_eq!(chain::evidence(&node, height), Some(0), "block {height}");
+    }
+}
+
 /// Lets `val-0` dial only `full-0`. No other node dials it.
 fn put_behind_one_sentry(scenario: &Scenario) {
     let address = scenario.address("full-0");
@@ -113,15 +134,9 @@ fn validator_whose_sentry_is_lost_signs_again_through_another() {
 #[ignore = "needs `make acceptance`"]
 fn standby_signs_after_a_failover_and_no_height_is_signed_twice() {
     let (scenario, sink) = start("failover", 2, 0);
-    let (key, first_block) = (read_key(&scenario, "val-1"), HUB.head());
-    let members = Members::replacing_last_validator(scenario, Kind::Cometbft);
-    members.adopt(&[]).expect("an adoption");
-    members.signing("a", 0);
+    let first_block = HUB.head();
+    let (members, key) = start_group(scenario, Kind::Cometbft);
     let scenario = &members.scenario;
-    let fields = json!({"notify": ["test"],
-        "remediation": {"failover": {"group": "gated", "first": true}, "restart": {}, "page": {}}});
-    scenario.apply(vec![scenario.preset_policy("members", "Validator", &json!({"app": "gated"}), fields)]);
-    scenario.wait_until_healthy("members", 2);
     scenario.wait_for_warm_up("member-a-0", 5);
     assert_eq!(scenario.journal("member-b-0"), Vec::<Value>::new(), "a standby has no duties");
 
@@ -136,9 +151,6 @@ fn standby_signs_after_a_failover_and_no_height_is_signed_twice() {
 
     assert_eq!(members.record()["holder"]["member"], "b");
     members.check();
-    let node = HUB.address(0);
-    for height in first_block..=HUB.head() {
-        assert_eq!(chain::evidence(&node, height), Some(0), "block {height}");
-    }
+    assert_no_evidence(first_block);
     finish(scenario, &sink, &["member-a-0"], 0);
 }
