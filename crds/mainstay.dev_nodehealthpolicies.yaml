@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '10'
+    mainstay.dev/schema: '11'
   name: nodehealthpolicies.mainstay.dev
 spec:
   group: mainstay.dev
@@ -2223,6 +2223,355 @@ spec:
                   - until
                   type: object
                 type: array
+              history:
+                description: What Mainstay remembers across its restarts.
+                properties:
+                  emptySince:
+                    description: Since when the policy has had no pod.
+                    format: int64
+                    type: integer
+                  idleSince:
+                    description: Since when no pod has worked.
+                    format: int64
+                    type: integer
+                  outages:
+                    description: The open outages with their pages, at most 256.
+                    items:
+                      description: The outage of one replica, which owns its page.
+                      properties:
+                        advice:
+                          description: In place of the usual advice.
+                          type: string
+                        cause:
+                          default: ''
+                          description: Its cause.
+                          type: string
+                        coveredAt:
+                          description: When the page of a network or of another policy last covered it.
+                          format: int64
+                          type: integer
+                        evidence:
+                          default: ''
+                          description: The evidence for the cause.
+                          type: string
+                        faultSince:
+                          default: 0
+                          description: The start that a person is shown.
+                          format: int64
+                          type: integer
+                        guess:
+                          description: Whether the cause is a guess.
+                          type: boolean
+                        incident:
+                          default: ''
+                          description: The id of its incident.
+                          type: string
+                        initialisedAt:
+                          description: When an init container was last seen running.
+                          format: int64
+                          type: integer
+                        intermittent:
+                          description: Whether it works in between.
+                          type: boolean
+                        lasting:
+                          description: Whether the cause needs a person.
+                          type: boolean
+                        maySign:
+                          description: Whether the pod may have a signing key.
+                          type: boolean
+                        page:
+                          description: '`Notice`, `Own`, `OfStep` or `Shared`; missing while none is due.'
+                          type: string
+                        pageOf:
+                          description: The name of that step, or the end of the key of that shared page.
+                          type: string
+                        pod:
+                          default: ''
+                          description: The pod that its page names.
+                          type: string
+                        repeats:
+                          description: '`Crashes` or `Failures`, if one pod has these again and again.'
+                          type: string
+                        repeatsIn:
+                          description: The uid of that pod.
+                          type: string
+                        replica:
+                          default: ''
+                          description: As in `spec.target.slot` of a remediation.
+                          type: string
+                        since:
+                          default: 0
+                          description: Its start.
+                          format: int64
+                          type: integer
+                        state:
+                          default: ''
+                          description: '`Failing`, `Working`, `Absent` or `Missing`.'
+                          type: string
+                        stateSince:
+                          default: 0
+                          description: Since when it has worked, or not worked.
+                          format: int64
+                          type: integer
+                      type: object
+                    type: array
+                  recurring:
+                    description: The replicas that the condition `Recurring` names.
+                    items:
+                      type: string
+                    type: array
+                  replicas:
+                    description: Those with something to remember, at most 256. The others were healthy.
+                    items:
+                      description: The past of one replica.
+                      properties:
+                        idleClient:
+                          description: Whether it is a validator client that has stopped attesting.
+                          type: boolean
+                        key:
+                          description: The key that it signs with.
+                          properties:
+                            address:
+                              default: ''
+                              description: Its address, or the identity of a Solana validator.
+                              type: string
+                            missedBlocks:
+                              default: 0
+                              description: The blocks that it has missed alone since its last signature.
+                              format: int64
+                              type: integer
+                            missedFor:
+                              default: 0
+                              description: Their milliseconds.
+                              format: int64
+                              type: integer
+                            usuallyAbsent:
+                              default: 0
+                              description: How many validators were absent at its last signature.
+                              format: int64
+                              type: integer
+                          type: object
+                        losses:
+                          description: Its times without work.
+                          items:
+                            description: The times of one kind in which a replica has not worked.
+                            properties:
+                              loss:
+                                default: ''
+                                description: '`Answers`, `Blocks`, `Lag`, `Signatures` or `Other`.'
+                                type: string
+                              proof:
+                                default: ''
+                                description: '`Proven`, `Symptom`, `Unproven` or `Unobserved`.'
+                                type: string
+                              spans:
+                                default: []
+                                description: The start and the end of each.
+                                items:
+                                  format: int64
+                                  type: integer
+                                type: array
+                            type: object
+                          type: array
+                        memoryKills:
+                          description: Its last two kills for lack of memory, in Unix milliseconds.
+                          items:
+                            format: int64
+                            type: integer
+                          type: array
+                        pod:
+                          description: Its pod, if it had one.
+                          properties:
+                            ages:
+                              description: Its ages that Mainstay measures itself, such as `last_signed_age`.
+                              items:
+                                description: The time since a pod last did a part of its work.
+                                properties:
+                                  age:
+                                    default: 0
+                                    description: Its value in milliseconds.
+                                    format: int64
+                                    type: integer
+                                  count:
+                                    description: The counter of that work, if there is one. While it stays the same, the age has gone on growing.
+                                    format: int64
+                                    type: integer
+                                  signal:
+                                    default: ''
+                                    description: The name of the signal.
+                                    type: string
+                                type: object
+                              type: array
+                            answeredAt:
+                              description: Its last answer.
+                              format: int64
+                              type: integer
+                            breaches:
+                              description: The rules that it breaches, beside those that `losses` stands for.
+                              items:
+                                description: A breach of a rule.
+                                properties:
+                                  lasted:
+                                    default: 0
+                                    description: The milliseconds in which it was observed.
+                                    format: int64
+                                    type: integer
+                                  rule:
+                                    default: ''
+                                    description: The name of the rule.
+                                    type: string
+                                  since:
+                                    default: 0
+                                    description: Its start.
+                                    format: int64
+                                    type: integer
+                                type: object
+                              type: array
+                            closedAt:
+                              description: When its port was last closed in that start.
+                              format: int64
+                              type: integer
+                            counters:
+                              description: The counters of its work, if one of them stands.
+                              items:
+                                description: A counter of signatures.
+                                properties:
+                                  count:
+                                    description: Its value, if it had to rise.
+                                    format: int64
+                                    type: integer
+                                  pause:
+                                    default: 0
+                                    description: The milliseconds for which it had not.
+                                    format: int64
+                                    type: integer
+                                type: object
+                              type: array
+                            crashes:
+                              description: Its last crashes.
+                              items:
+                                format: int64
+                                type: integer
+                              type: array
+                            hadRecentBlock:
+                              description: Whether it had a recent block then.
+                              type: boolean
+                            hasWorked:
+                              description: Whether it has ever done its work.
+                              type: boolean
+                            head:
+                              description: Its head, unless that kept up with the network.
+                              properties:
+                                farBehindSince:
+                                  description: Since when its blocks have been old when it got them.
+                                  format: int64
+                                  type: integer
+                                height:
+                                  default: 0
+                                  description: Its last height.
+                                  format: int64
+                                  type: integer
+                                lags:
+                                  description: Its lags in the last minutes.
+                                  items:
+                                    description: How far a node was behind.
+                                    properties:
+                                      at:
+                                        default: 0
+                                        description: Its time.
+                                        format: int64
+                                        type: integer
+                                      blocks:
+                                        default: 0
+                                        description: The lag.
+                                        format: int64
+                                        type: integer
+                                    type: object
+                                  type: array
+                                last:
+                                  default:
+                                    at: 0
+                                    blocks: 0
+                                  description: Its lag when it reached that.
+                                  properties:
+                                    at:
+                                      default: 0
+                                      description: Its time.
+                                      format: int64
+                                      type: integer
+                                    blocks:
+                                      default: 0
+                                      description: The lag.
+                                      format: int64
+                                      type: integer
+                                  type: object
+                                losesFrom:
+                                  description: The lag with which it began to lose ground.
+                                  properties:
+                                    at:
+                                      default: 0
+                                      description: Its time.
+                                      format: int64
+                                      type: integer
+                                    blocks:
+                                      default: 0
+                                      description: The lag.
+                                      format: int64
+                                      type: integer
+                                  type: object
+                                overtakenAt:
+                                  description: Since when the network has had a block that it lacks.
+                                  format: int64
+                                  type: integer
+                              type: object
+                            restarts:
+                              default: 0
+                              description: The restarts of its containers.
+                              format: int64
+                              type: integer
+                            sawStart:
+                              description: Whether it has been seen to start.
+                              type: boolean
+                            since:
+                              default: 0
+                              description: Since when it has been watched.
+                              format: int64
+                              type: integer
+                            uid:
+                              default: ''
+                              description: Its uid.
+                              type: string
+                            works:
+                              description: Whether its newest period of work still lasted.
+                              type: boolean
+                          type: object
+                        replica:
+                          default: ''
+                          description: As in `spec.target.slot` of a remediation.
+                          type: string
+                        work:
+                          description: The start and the end of its last two periods of work, the newest first.
+                          items:
+                            format: int64
+                            type: integer
+                          type: array
+                      type: object
+                    type: array
+                  slowBlockAfter:
+                    description: The last height after which the network needed unusually long for a block.
+                    format: int64
+                    type: integer
+                  watchedSince:
+                    default: 0
+                    description: Since when the policy has been watched.
+                    format: int64
+                    type: integer
+                  writtenAt:
+                    default: 0
+                    description: Unix milliseconds by the API server's clock.
+                    format: int64
+                    type: integer
+                type: object
               incidents:
                 description: What is wrong now, the most urgent first, at most 16.
                 items:
@@ -2513,7 +2862,7 @@ spec:
                       maxItems: 32
                       type: array
                     lostTime:
-                      description: What its present fault has cost. The next leader counts on from there.
+                      description: What its present fault has cost.
                       properties:
                         seconds:
                           description: Its sum.

@@ -77,6 +77,7 @@ async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), Strin
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         starts_at: now,
     };

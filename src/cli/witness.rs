@@ -175,7 +175,7 @@ pub async fn witness(
             .collect();
         round.alerts = alerts.len();
         vitals.note(round);
-        notifier.sync("witness", alerts, Vec::new(), |_, _| false, now);
+        notifier.sync("witness", alerts, Vec::new(), |_| false, now);
     }
 }
 
@@ -217,6 +217,7 @@ fn notices(
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         starts_at: now,
     };

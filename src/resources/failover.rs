@@ -21,7 +21,7 @@ use super::{Handover, SigningIdentity, SigningIdentitySpec, SigningIdentityStatu
     doc = "A validator and its standbys: at every height one of them signs with the key of its SigningIdentity.",
     status = "FailoverGroupStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "10"),
+    annotation("mainstay.dev/schema", "11"),
     printcolumn(name = "Holder", type_ = "string", json_path = ".status.holder"),
     printcolumn(name = "Phase", type_ = "string", json_path = ".status.phase"),
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".status.epoch"),
@@ -160,6 +160,8 @@ pub struct FailoverGroupStatus {
     pub holder: Option<String>,
     /// Since when no other member could take over.
     pub without_standby_since: Option<Time>,
+    /// The height at which the active signer signs again, while it waits for that.
+    pub signs_again_at: Option<i64>,
     /// The identity, if it had a record when it was last read.
     pub identity: Option<String>,
     /// Phase of the signing term.
@@ -223,7 +225,7 @@ pub struct MemberStatus {
     doc = "An order about one signing identity: init, adopt, failover or release. It is executed or refused once.",
     status = "SigningOrderStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "10"),
+    annotation("mainstay.dev/schema", "11"),
     printcolumn(name = "Identity", type_ = "string", json_path = ".spec.identity"),
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".spec.epoch"),
     printcolumn(name = "Outcome", type_ = "string", json_path = ".status.outcome"),

@@ -138,4 +138,4 @@ pub const SCHEMA_ANNOTATION: &str = "mainstay.dev/schema";
 
 /// The schema of this build. Increase it with every change of a CRD that this build cannot do without: with an older one it
 /// only observes. It can do without optional fields that only users write.
-pub const SCHEMA: u32 = 10;
+pub const SCHEMA: u32 = 11;

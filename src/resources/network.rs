@@ -20,7 +20,7 @@ use super::{DeclaredUpgrade, Duration, Governance, Witnesses, policy::Budget};
     doc = "One chain as a quorum observes it: identity, block time, namespaces that may use it, and external references.",
     status = "NetworkStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "10"),
+    annotation("mainstay.dev/schema", "11"),
     printcolumn(name = "Chain", type_ = "string", json_path = ".spec.chainId"),
     printcolumn(name = "Head", type_ = "integer", json_path = ".status.referenceHead.height"),
     printcolumn(name = "Votes", type_ = "integer", json_path = ".status.referenceHead.of"),

@@ -16,3 +16,4 @@ mod label_docs;
 mod operator;
 mod signer;
 mod telemetry;
+mod unstored_state;

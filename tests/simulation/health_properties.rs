@@ -154,9 +154,9 @@ proptest! {
         let (always, _) = live(&policy, &view, &history, |_, _| true);
         let (seldom, _) = live(&policy, &view, &history, |_, _| false);
         let (sometimes, _) = live(&policy, &view, &history, |_, now| wakes >> (now.0 % 64) & 1 == 1);
-        // The record of lost work has the times of the evaluations. It decides nothing for rules like these.
+        // The history has the times of the evaluations. It decides nothing for rules like these.
         let [always, seldom, sometimes] = [always, seldom, sometimes].map(|mut target| {
-            target.work.record = mainstay_core::work::WorkRecord::default();
+            (target.work.history, target.work.verdict) = Default::default();
             target
         });
         prop_assert_eq!(&always, &seldom);

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use mainstay_core::{
     cause::{Effect, EffectKind, PodKind},
     health::HealthState,
-    incident::{Extent, Handling, Outage, Outages, Urgency, patience},
+    incident::{Extent, Handling, Outage, Outages, Page, patience},
     limitations::ServiceObstacle,
     plan::{Decision, Outlook},
     policy::Policy,
@@ -73,12 +73,7 @@ impl<'a> PolicyOutages<'a> {
         }
         let all = self.outages.all().map(|(replica, outage)| (replica, outage, progress(replica)));
         let mut members: Vec<_> = all
-            .filter(|(_, outage, of)| {
-                outage.fails()
-                    || outage.urgency.is_some()
-                    || outage.shared_page.is_some()
-                    || of.open_step.is_some()
-            })
+            .filter(|(_, outage, of)| outage.fails() || outage.page != Page::NotDue || of.open_step.is_some())
             .collect();
         members.sort_by_key(|(_, outage, _)| outage.group());
         let incidents =
@@ -329,7 +324,5 @@ fn find_worst_health(members: &[Member<'_>]) -> HealthState {
 }
 
 fn is_paged((_, outage, progress): &Member<'_>) -> bool {
-    outage.urgency == Some(Urgency::Page)
-        || outage.shared_page.is_some()
-        || (matches!(progress.handling, Handling::Alerted) && progress.awaits_approval().is_none())
+    outage.is_paged() || (matches!(progress.handling, Handling::Alerted) && progress.awaits_approval().is_none())
 }

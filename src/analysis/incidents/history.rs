@@ -232,7 +232,8 @@ fn continues(before: &NodeRemediation, next: &NodeRemediation) -> bool {
     let follows_up = next.spec.action.restart.is_some()
         && next.spec.rules.is_empty()
         && !next.spec.by_hand()
-        && before.spec.target.uid == next.spec.target.uid;
+        && before.spec.target.uid == next.spec.target.uid
+        && !(recovers(before) && before.spec.action.restart.is_some());
     if let Some((one, other)) =
         before.incident().zip(next.incident()).filter(|_| !follows_up && next.spec.action.rejoin.is_none())
     {

@@ -7,6 +7,7 @@ use mainstay_core::{
     plan::{Decision, Guard, Refusal, Step},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
+    snapshot::PodFacts,
     snapshot::TargetSnapshot,
 };
 use mainstay_resources::{
@@ -75,10 +76,14 @@ impl Situation<'_> {
     pub fn list_steps_to_come(&self) -> Vec<Step> {
         let steps = self.progress.outlook.iter().flat_map(|outlook| &outlook.steps).copied();
         let running = self.progress.open_step.map(|entry| Step::of(&entry.spec.action));
+        let crashes = self
+            .progress
+            .target
+            .is_some_and(|of| matches!(&of.live.pod, PodFacts::Present(pod) if pod.crash_loop));
         let can_follow = |step: &Step| match step {
             _ if Some(*step) == running => false,
             Step::Reroute => running.is_none(),
-            Step::Restart => self.outage.current.cause != Cause::MachineLost,
+            Step::Restart => self.outage.current.cause != Cause::MachineLost && !crashes,
             Step::Page => !self.outage.is_paged(),
             _ => true,
         };

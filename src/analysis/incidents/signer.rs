@@ -7,9 +7,6 @@ use mainstay_resources::{
     reported::{ConditionReason, ConditionType, GroupPhase},
 };
 
-/// Begins the message of the condition `Ready` while the active signer waits for the chain to pass its floor.
-pub const SIGNS_AGAIN: &str = "it signs again at height";
-
 /// What the status shows of the member that was the active signer last.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -72,9 +69,8 @@ pub(super) fn describe_signer_unless(has_failed: bool, group: &FailoverGroup) ->
     let Some((holder, signing)) = find_signer(group) else { return "no member signs".into() };
     let has_standby = status.members.iter().any(|member| member.fit && member.name != holder);
     let alone = if has_standby { "" } else { ", and no other can take over" };
-    let ready = ConditionType::Ready.find_true(&status.conditions);
-    if let Some(height) = ready.and_then(|ready| ready.message.strip_prefix(SIGNS_AGAIN)?.split(',').next()) {
-        return format!("member {holder} signs again at height{height}");
+    if let Some(height) = status.signs_again_at {
+        return format!("member {holder} signs again at height {height}");
     }
     match signing {
         Signing::Signs if !has_failed => format!("member {holder} signs{alone}"),

@@ -41,7 +41,7 @@ fn is_restarted(minutes: u64, chain: impl Fn(u64) -> u64, own: impl Fn(u64) -> u
 #[test]
 fn node_that_keeps_falling_behind_is_restarted() {
     assert!(is_restarted(45, |at| at * 2, |at| at * 3 / 2));
-    assert!(!is_restarted(25, |at| at * 2, |at| at * 3 / 2), "not within progress.within");
+    assert!(!is_restarted(15, |at| at * 2, |at| at * 3 / 2), "not within progress.within");
     assert!(!is_restarted(90, |at| 2_000 + at * 2, |at| at * 5 / 2), "it catches up");
 }
 

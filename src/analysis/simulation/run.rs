@@ -8,7 +8,7 @@ use std::{
 use mainstay_core::{
     fleet::{Fleet, TargetKey, Touched},
     health::HealthState,
-    incident::{Handling, Obstacle, Outages, Urgency},
+    incident::{Handling, Obstacle, Outages},
     plan::{Decision, DecisionContext, Facts, Guard, Hours, OwnFacts, Step, ledger, propose},
     pod::{PodView, ServiceFacts, Services},
     policy::{Key, NetworkPlan, POD_STALE_AFTER, Policy, Selector},
@@ -282,8 +282,7 @@ impl Play {
         self.outages.review(snapshot, policy.escalation.page, handling, now);
         self.paged.retain(|slot| self.outages.of(slot).is_some());
         for (slot, outage) in self.outages.all() {
-            let is_paged = outage.urgency == Some(Urgency::Page) || outage.shared_page.is_some();
-            if is_paged && self.paged.insert(slot.to_owned()) {
+            if outage.is_paged() && self.paged.insert(slot.to_owned()) {
                 let attempt = self.attempts.entry(slot.to_owned()).or_default();
                 *attempt += 1;
                 let message = outage.diagnosis.to_string();

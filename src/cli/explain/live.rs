@@ -297,8 +297,8 @@ fn guards(page: &mut String, of: &TargetStatus) {
     let step = Step::ALL.into_iter().find(|step| step.name() == of.next);
     let _ = match (step, of.next.as_str()) {
         (Some(step), _) => writeln!(page, "  next: {}", step.name()),
-        (None, next) if next.starts_with("an answer") => writeln!(page, "  next: {next}"),
-        (None, "under way") => writeln!(page, "  next: waits for the remediation in progress"),
+        (None, next @ TargetStatus::AWAITS_APPROVAL) => writeln!(page, "  next: {next}"),
+        (None, TargetStatus::UNDER_WAY) => writeln!(page, "  next: waits for the remediation in progress"),
         (None, _) if of.verdict == "Unhealthy" => writeln!(page, "  next: none, all steps are used up"),
         (None, _) => Ok(()),
     };

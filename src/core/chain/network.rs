@@ -83,6 +83,10 @@ pub struct Chain {
     stands_unconfirmed: bool,
     /// Whether an earlier process has seen a node stand behind the others.
     had_stalled_node: bool,
+    /// The last head of an earlier process, and since when it had that.
+    resumed_head: Option<(u64, Mono)>,
+    /// Whether the head has stood for so long that the next process has to know since when.
+    is_pausing: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -133,6 +137,8 @@ impl Chain {
             peers_head: None,
             stands_unconfirmed: false,
             had_stalled_node: false,
+            resumed_head: None,
+            is_pausing: false,
         };
         chain.adopt(plan);
         chain
@@ -259,6 +265,9 @@ impl Chain {
             self.paused_at = self.head.map(|head| head.height);
         }
         note(&mut self.whole, quorum);
+        if let Some((height, since)) = self.resumed_head.filter(|_| !self.had_stalled_node) {
+            self.whole.resume(height, since, now);
+        }
         self.fork = self.votes().filter(|vote| vote.counted.is_some()).map(|vote| vote.fork).max().unwrap_or(0);
 
         self.references.values_mut().for_each(|(_, vote)| vote.settle());
@@ -271,6 +280,8 @@ impl Chain {
         self.head = quorum.map(|quorum| quorum.with(&self.whole));
         self.refreshed_at = now;
         self.follow_halt(now);
+        let is_pausing = self.has_stood_for(self.block_time.saturating_mul(3).max(20_000), now);
+        let has_paused = !std::mem::replace(&mut self.is_pausing, is_pausing) && is_pausing;
         self.stands_unconfirmed = (self.has_stood_for(self.stalled_after, now) && !self.has_current_reference())
             || (are_behind
                 && self
@@ -286,7 +297,9 @@ impl Chain {
             })
             .map(|split| Split { had_majority: had_majority || split.decided, ..split });
         self.ask(now);
-        before != (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some())
+        has_paused
+            || before
+                != (self.head.is_some(), self.halt.is_some(), self.upgrades.next.clone(), self.split.is_some())
     }
 
     /// Anyone can be a peer, so no vote may rise, and the references have to be gone or behind, and not only to refuse some

@@ -1,5 +1,7 @@
 //! Records when a head last rose.
 
+use std::time::Duration;
+
 use crate::signal::Mono;
 
 /// The history of one quorum's head.
@@ -77,6 +79,14 @@ impl Record {
                     self.climbed_at = Some(now);
                 }
             }
+        }
+    }
+
+    /// An earlier process has seen this height at that time already. The first voter that answers may be one that is stuck.
+    pub fn resume(&mut self, height: u64, since: Mono, now: Mono) {
+        const ALL_ANSWER_WITHIN: Duration = Duration::from_secs(10);
+        if self.most == Some(height) && now.time_since(self.noted_at) >= ALL_ANSWER_WITHIN {
+            self.noted_at = self.noted_at.min(since);
         }
     }
 

@@ -140,7 +140,8 @@ fn network_is_stalled_until_its_head_rises() {
     let mut scene = Scene::new(&["a"]);
     assert!(scene.reference("a", 0, Ok(100)), "a quorum exists now");
     assert!(!scene.reference("a", 12, Ok(101)));
-    assert!(!scene.reference("a", 131, Ok(101)));
+    assert!(scene.reference("a", 131, Ok(101)), "the pause has to be stored");
+    assert_eq!(scene.0.stalled_since(Mono(131_000)), None);
     assert_eq!(scene.0.next(Mono(131_000)), Some(Mono(132_000)));
     assert!(scene.0.refresh(Mono(132_000)));
     assert_eq!(scene.0.stalled_since(Mono(132_000)), Some(Mono(12_000)));

@@ -14,12 +14,12 @@ use crate::{
 pub(super) struct Answers {
     /// Its last usable answer since one of its containers started.
     pub last: Option<Mono>,
-    /// The first of these.
+    /// The first of these that this process got.
     pub first: Option<Mono>,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
-    saw_start: bool,
+    pub saw_start: bool,
     /// Before its first answer: the last poll that got no connection, or an error.
-    closed_at: Option<Mono>,
+    pub closed_at: Option<Mono>,
     silence: Option<Silence>,
     pub timed_out_at: Option<Mono>,
     /// Since when every poll has got a connection, and not even an error for an answer.
@@ -29,7 +29,7 @@ pub(super) struct Answers {
 /// The answers of all targets of a policy, since its ports last changed.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct PolicyAnswers {
-    /// The last usable one that this process got.
+    /// The last usable one.
     pub last: Option<Mono>,
     /// Whether this or an earlier process got one.
     pub ever: bool,
@@ -69,6 +69,12 @@ impl Answers {
             timed_out_at: None,
             hung_since: None,
         }
+    }
+
+    /// Continues what an earlier process knew of the same run of its containers.
+    pub fn resume(&mut self, last: Option<Mono>, saw_start: bool, of_policy: &mut PolicyAnswers) {
+        (self.last, self.saw_start) = (last, saw_start);
+        (of_policy.last, of_policy.ever) = (of_policy.last.max(last), of_policy.ever || last.is_some());
     }
 
     /// Notes a change of the pod's status.

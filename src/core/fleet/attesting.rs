@@ -26,7 +26,7 @@ pub(super) fn awaits_first_attestation(entry: &PolicyEntry, target: &TargetEntry
         || last(ATTESTATIONS) == Some(0) && (may_get_duties(target, now) || last(Signal::Signing) != Some(0));
     // A beacon node shows an attestation up to two epochs late. Only a client that had stopped attesting may count false ones.
     let is_believed = last(ATTESTATIONS).is_some_and(|count| count > 0)
-        && target.first_seen.since(entry.since) > FORMER_POD_SEEN_FOR
+        && (target.has_worked_before || target.first_seen.since(entry.since) > FORMER_POD_SEEN_FOR)
         && !entry.idle_clients.contains(&*super::slot_of(&target.pod));
     !is_believed && entry.liveness.awaits_first(target, now).unwrap_or_else(by_counters)
 }

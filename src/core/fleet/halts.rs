@@ -56,9 +56,13 @@ impl Fleet {
         }
     }
 
-    pub fn resume_halt(&mut self, network: &str, height: u64, since: Mono) {
+    /// Takes over the last head of an earlier process, since when it had that, and whether it has reported a halt.
+    pub fn resume_head(&mut self, network: &str, (height, since): (u64, Mono), is_halt: bool) {
         if let Some(network) = self.networks.get_mut(network) {
-            network.chain.resume_halt(height, since);
+            network.chain.resume_head(height, since);
+            if is_halt {
+                network.chain.resume_halt(height, since);
+            }
         }
     }
 
@@ -101,7 +105,7 @@ impl Fleet {
         });
         // One that has failed during a halt is not its cause.
         let was_there =
-            |target: &TargetEntry| target.first_seen < since && target.healthy_at.since(since) > RECOVERY;
+            |target: &TargetEntry| target.known_since < since && target.healthy_at.since(since) > RECOVERY;
         let targets: Vec<_> = targets.filter(|target| target.is_sequencer() || !was_there(target)).collect();
         let is_sequencer = targets.first()?.is_sequencer();
         let is_stopped = targets.iter().any(|target| target.state.work.sequencing.is_stopped());

@@ -9,7 +9,7 @@ use crate::{
     health::HealthState,
     policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Mono, PeerObservation, Reading, Signal, Unknown},
-    work::{Episode, Loss},
+    work::{Loss, PAUSE},
 };
 
 impl Fleet {
@@ -74,13 +74,12 @@ impl Fleet {
             return PeerObservation::Unknown { why: "this replica does not watch the pod".into() };
         };
         // Two replicas rarely have a failed poll of such a pod at the same moment.
-        let record = &entry.targets[pod].state.work.record;
-        if let Some(Episode { worst, .. }) =
-            record.episode().filter(|_| record.is_unreliable() && record.is_losing(now))
-            && worst.loss == Loss::Answers
-            && worst.is_proven
+        if let Some(fault) = entry.targets[pod].state.work.verdict.of(Loss::Answers)
+            && fault.is_unreliable
+            && fault.is_proven
+            && now.since(fault.observed_at) < PAUSE
         {
-            return PeerObservation::Silent { age: now.since(worst.observed_at) };
+            return PeerObservation::Silent { age: now.since(fault.observed_at) };
         }
         let target = TargetKey { policy: key.clone(), uid: pod.to_owned() };
         PeerObservation::of(&self.read(&target, Signal::Reachable, now), now)

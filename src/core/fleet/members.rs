@@ -19,7 +19,7 @@ use crate::{
     pod::PodView,
     signal::Mono,
     snapshot::PolicySnapshot,
-    work::{RECOVERY, optimism::Optimism},
+    work::{ResumedAges, optimism::Optimism},
 };
 
 /// A new process may list the policies before the pods, which are not new because of that (milliseconds).
@@ -104,9 +104,9 @@ impl Fleet {
         let (claims, voters) = (Claims::of(selected), voters(selected));
         for Selected { key, pods: mine, .. } in selected {
             let Some(entry) = self.policies.get_mut(key) else { continue };
-            let slots = entry.number_slots(mine);
-            entry.pass_on_records(now);
             let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
+            entry.keep_pasts(mine, &uids, now);
+            let slots = entry.number_slots(mine);
             let PolicyEntry { policy, targets, former_releases, .. } = entry;
             for (_, gone) in targets.iter().filter(|(uid, _)| !uids.contains(uid.as_str())) {
                 former_releases.note(policy, gone, now);
@@ -131,12 +131,18 @@ impl Fleet {
                 let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
                 let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
                     let mut state = TargetState::clone(&new);
-                    state.work.record = entry.passed_records.remove(&*slot_of(pod)).unwrap_or_default();
+                    if let Some(past) = entry.between_pods.remove(&*slot_of(pod)) {
+                        state.work.history = past.begin_pod(now, &state.work.history);
+                    }
                     Box::new(TargetEntry {
                         pod: Arc::clone(pod),
                         slot,
                         state,
                         first_seen: now,
+                        known_since: now,
+                        has_worked_before: false,
+                        had_recent_block: false,
+                        resumed_ages: ResumedAges::default(),
                         first_head: None,
                         doubted_until: Mono(0),
                         answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
@@ -170,19 +176,22 @@ impl Fleet {
 }
 
 impl PolicyEntry {
-    /// Call it before pods come and go. A restart that has little time cannot wait for the proof.
-    pub(super) fn pass_on_records(&mut self, now: Mono) {
-        self.passed_records.retain(|_, record| now.since(record.lost_until()) < RECOVERY);
-        if self.policy.escalation.restart.is_none_or(|restart| restart.within >= 3 * RECOVERY) {
-            let records = self
-                .targets
-                .values()
-                .filter_map(|target| Some((target.state.work.record.pass_on(now)?, slot_of(&target.pod))));
-            self.passed_records.extend(records.map(|(record, replica)| (replica.into_owned(), record)));
-        }
+    /// Keeps the past of each replica whose pod goes, or is joined by its successor. `uids`: those of `pods`.
+    fn keep_pasts(&mut self, pods: &[&Arc<PodView>], uids: &BTreeSet<&str>, now: Mono) {
+        let new: BTreeSet<_> =
+            pods.iter().filter(|pod| !self.targets.contains_key(&pod.uid)).map(|pod| slot_of(pod)).collect();
+        let staying: BTreeSet<_> = pods.iter().map(|pod| slot_of(pod)).collect();
+        let pasts = self.targets.iter().filter_map(|(uid, target)| {
+            let replica = slot_of(&target.pod);
+            let is_needed =
+                new.contains(&replica) || (!uids.contains(uid.as_str()) && !staying.contains(&replica));
+            is_needed.then(|| (replica.into_owned(), self.find_past_for_next_pod(target, now)))
+        });
+        let pasts: Vec<_> = pasts.collect();
+        self.between_pods.extend(pasts);
     }
 
-    /// Returns the number of each pod's slot. Slots that still have a pod keep their last period of health.
+    /// Returns the number of each pod's slot. Slots keep their last period of health.
     fn number_slots(&mut self, pods: &[&Arc<PodView>]) -> Vec<usize> {
         let former = std::mem::take(&mut self.history.health);
         let former: BTreeMap<_, _> = self
@@ -193,7 +202,7 @@ impl PolicyEntry {
         let (mut numbers, health) = (BTreeMap::new(), &mut self.history.health);
         let numbered = pods.iter().map(|pod| {
             *numbers.entry(slot_of(pod)).or_insert_with_key(|slot| {
-                health.push(former.get(slot).copied());
+                health.push(former.get(slot).copied().or_else(|| self.between_pods.get(&**slot)?.work));
                 health.len() - 1
             })
         });

@@ -17,6 +17,7 @@ use mainstay_resources::{
     Family,
     policy::{ReplicaRecord, Role},
 };
+use periods::{ReplicaPast, WorkPeriods};
 use port_search::PolledSources;
 use seen::seen;
 use signatures::Signatures;
@@ -31,9 +32,9 @@ use crate::{
     plan::steps::Right,
     pod::PodView,
     policy::{Key, NetworkPlan, Policy},
-    signal::{Arrival, Mono, Poll, Signal, Unknown},
+    signal::{Arrival, Mono, Poll, Server, Signal, Unknown},
     snapshot::Inspection,
-    work::{ExpectedDuties, MissingWork, WorkRecord, optimism},
+    work::{ExpectedDuties, MissingWork, PAUSE, ResumedAges, optimism},
 };
 
 mod admission;
@@ -48,8 +49,7 @@ mod ephemeral_data;
 mod former_releases;
 mod grace;
 mod halts;
-mod handover;
-mod history;
+
 mod inspection;
 mod labelling;
 mod lists;
@@ -59,16 +59,17 @@ mod members;
 mod needs;
 mod observers;
 mod peers;
+mod periods;
 mod pod_index;
 mod port_search;
 mod priority;
 mod probes;
-mod queries;
+
 mod quorums;
+mod recorded_polls;
 mod recurrence;
 mod refusals;
 mod releases;
-mod repair_facts;
 mod replica_records;
 mod replicas;
 mod results;
@@ -83,11 +84,13 @@ mod skipped_slot_tests;
 mod skipped_upgrades;
 mod snapshot;
 mod standby;
+mod stored;
 mod symptoms;
 mod sync;
 #[cfg(any(test, feature = "testing"))]
 #[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
 pub mod testing;
+mod trigger_facts;
 mod upgrade_stops;
 #[cfg(test)]
 mod upgrade_tests;
@@ -159,8 +162,13 @@ struct PolicyEntry {
     voting: Option<u8>,
     /// Whether its pods have their heads from the full nodes that they need, and so no vote of their own.
     only_follows: bool,
-    /// When it was first seen.
+    /// When this process first saw it, and when any did.
     since: Mono,
+    watched_since: Mono,
+    /// When the process before stored its history, or else `since`.
+    unwatched_since: Mono,
+    /// Whether its stored history has been read.
+    is_resumed: bool,
     /// The network's head at the last tick.
     head: Option<u64>,
     answers: PolicyAnswers,
@@ -178,13 +186,14 @@ struct PolicyEntry {
     /// The validator clients (replicas) that have stopped attesting, until they or their next pods do.
     idle_clients: BTreeSet<String>,
     voting_powers: halts::VotingPowers,
-    /// For the next pods of the replicas whose last one was unreliable.
-    passed_records: BTreeMap<String, WorkRecord>,
+    /// Of the replicas that have no pod at the moment.
+    between_pods: BTreeMap<String, ReplicaPast>,
     /// Those of its validators, and when they were read.
     proposals: Option<(Proposals, Mono)>,
     /// The replicas that have ever shown a signing key.
     signers: BTreeSet<String>,
-    replicas: BTreeMap<String, repair_facts::ReplicaHistory>,
+    /// The last two of each replica, the newest last.
+    memory_kills: BTreeMap<String, Vec<Server>>,
     /// By the name of their pods.
     records: BTreeMap<String, ReplicaRecord>,
     templates: rollouts::Templates,
@@ -195,7 +204,7 @@ struct PolicyEntry {
 #[derive(Debug, Default)]
 struct SlotHistory {
     /// The last uninterrupted period of health per slot. Slots are numbered at each sync, because every poll reads this.
-    health: Vec<Option<Health>>,
+    health: Vec<Option<WorkPeriods>>,
     /// The changes of health per slot, without those that were always healthy.
     changes: BTreeMap<String, HealthChanges>,
 }
@@ -208,7 +217,13 @@ struct TargetEntry {
     /// The position of its slot in [`SlotHistory::health`].
     slot: usize,
     state: TargetState,
+    /// By this process, and by any.
     first_seen: Mono,
+    known_since: Mono,
+    /// Whether an earlier process has seen it work, and with a recent block at its last answer.
+    has_worked_before: bool,
+    had_recent_block: bool,
+    resumed_ages: ResumedAges,
     first_head: Option<u64>,
     /// See [`Fleet::note_peer_question`].
     doubted_until: Mono,
@@ -241,22 +256,6 @@ struct TargetEntry {
     remembers: bool,
     /// When a tick has to evaluate it again.
     due: Mono,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Health {
-    since: Mono,
-    until: Mono,
-    /// The last period before it that was longer than a relapse, so that a short failure does not undo what a restart achieved.
-    former: Option<(Mono, Mono)>,
-}
-
-impl Health {
-    fn find_lasting(self) -> Option<(Mono, Mono)> {
-        let shortest = crate::snapshot::time_of_relapse(mainstay_resources::policy::Role::Validator);
-
-        Some((self.since, self.until)).filter(|_| self.until.since(self.since) >= shortest).or(self.former)
-    }
 }
 
 /// What a change of the fleet state affected.
@@ -318,6 +317,8 @@ impl Fleet {
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         let could_serve = upstreams::may_serve(&entry.policy, target);
+        let continued = target.resumed_ages.continue_in(poll);
+        let poll = continued.as_ref().unwrap_or(poll);
         target.state.file(poll, rank, asked.stale_after());
         if upstreams::may_serve(&entry.policy, target) != could_serve
             || upstreams::has_wait_just_ended(&entry.policy, target, &entry.history, asked.stale_after(), now)
@@ -512,16 +513,18 @@ impl TargetEntry {
             let health = &mut history.health[self.slot];
             // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
             // otherwise the incident of a node on a lossy network would never end.
-            let continues = |health: &Health| health.until >= since || self.only_suspected;
+            let continues = |health: &WorkPeriods| health.until >= since || self.only_suspected;
             *health = Some(match *health {
-                Some(known) if continues(&known) => Health { until: now, ..known },
-                known => Health { since, until: now, former: known.and_then(Health::find_lasting) },
+                Some(known) if continues(&known) => WorkPeriods { until: now, ..known },
+                known => WorkPeriods { since, until: now, former: known.and_then(WorkPeriods::find_lasting) },
             });
         }
         self.only_suspected = match after {
             HealthState::Healthy => true,
             HealthState::Suspect => self.only_suspected && problem_since.is_none(),
-            HealthState::Unhealthy | HealthState::Unknown => false,
+            // A new process has yet to poll it.
+            HealthState::Unknown => self.only_suspected && now.since(self.state.work.history.resumed_at) < PAUSE,
+            HealthState::Unhealthy => false,
         };
     }
 }

@@ -492,9 +492,9 @@ pub(super) fn ordinal(pod: &PodView) -> &str {
 impl Member<'_> {
     fn failure(&self, now: Mono) -> Option<String> {
         let health = self.target.state.health();
-        let is_new = now.since(self.target.first_seen) < STARTS_WITHIN;
+        let is_new = now.since(self.target.known_since) < STARTS_WITHIN;
         let has_worked =
-            self.entry.history.health[self.target.slot].is_some_and(|of| of.until > self.target.first_seen);
+            self.entry.history.health[self.target.slot].is_some_and(|of| of.until > self.target.known_since);
         let mut lasting =
             health.critical().filter(|of| of.firing || !has_worked || now.since(of.breach_since) >= PAUSE);
         if self.target.pod.terminating {

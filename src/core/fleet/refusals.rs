@@ -20,7 +20,7 @@ pub(super) fn find_refusal(policy: &Policy, target: &TargetEntry) -> Option<Stri
     let logged = target.logged_cause().filter(|logged| logged.cause == Cause::Key && logged.forbids_restart());
     let counted = || is_counted(target).then(|| "its slashing protection refuses to sign".to_owned());
     // A client that hangs cannot show its counters to a new process.
-    let inherited = || target.inherited_refusal.clone().filter(|_| target.answers.last.is_none());
+    let inherited = || target.inherited_refusal.clone().filter(|_| target.answers.first.is_none());
     logged.map(|logged| logged.evidence.clone()).or_else(counted).or_else(inherited)
 }
 

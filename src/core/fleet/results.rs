@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::{NodeRemediation, Phase};
 
-use super::{Health, PolicyEntry, TargetEntry, releases::mono_of};
+use super::{PolicyEntry, TargetEntry, WorkPeriods, releases::mono_of};
 use crate::{
     health::{Finding, HealthState},
     plan::steps::{acted_at, changed_at},
@@ -105,14 +105,19 @@ fn list_work(
     now: Now,
 ) -> [Option<(Mono, Mono)>; 2] {
     // The time before this process counts as work: a restart too many costs less than a validator that stays down.
-    let verified_at = last_restart
-        .filter(|(_, step)| step.phase() == Phase::Succeeded)
-        .and_then(|(_, step)| changed_at(step))
-        .map(|at| mono_of(at, now))
-        .filter(|at| *at < entry.since);
+    let verified_at = last_restart.and_then(|(acted_at, step)| {
+        let (acted_at, ended_at) = (mono_of(*acted_at, now), changed_at(step).map(|at| mono_of(at, now)));
+        match ended_at.filter(|at| step.phase().is_final() && *at < entry.since) {
+            Some(at) => (step.phase() == Phase::Succeeded).then_some(at),
+            // No process has seen the end of its verification.
+            None => Some(acted_at.max(entry.unwatched_since)).filter(|at| *at < entry.since),
+        }
+    });
     let unseen = verified_at.map(|at| (at, entry.since));
-    let Some(Health { since, until, former }) = entry.history.health[target.slot] else { return [unseen, None] };
-    let is_first = since.since(entry.since) < SEEN_WITHIN;
+    let Some(WorkPeriods { since, until, former }) = entry.history.health[target.slot] else {
+        return [unseen, None];
+    };
+    let is_first = since >= entry.since && since.since(entry.since) < SEEN_WITHIN;
     let since = verified_at.filter(|_| is_first).unwrap_or(since);
     let unnoticed = target.state.health().critical().map(|finding| entry.policy.time_unnoticed(finding)).max();
     let unnoticed = unnoticed.unwrap_or(0);
@@ -123,7 +128,11 @@ fn list_work(
         })
         .map(|(at, _)| mono_of(*at, now))
         .filter(|at| *at < since && former.is_none_or(|(_, until)| until < *at));
-    [former.or(unseen), Some((restarted_at.unwrap_or(since), Mono(until.0.saturating_sub(unnoticed))))]
+    let length = |(since, until): &(Mono, Mono)| until.since(*since);
+    let before =
+        former.filter(|(_, until)| Some(*until) > verified_at).into_iter().chain(unseen).max_by_key(length);
+    let newest = (restarted_at.unwrap_or(since), Mono(until.0.saturating_sub(unnoticed)));
+    [before.or(former), Some(newest)]
 }
 
 impl Policy {

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_resources::policy::{PortName, Role};
+use mainstay_resources::policy::{PortName, Role, StoredKey};
 
 use self::usual_absence::{Odds, UsualAbsence};
 use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
@@ -12,7 +12,7 @@ use crate::{
     policy::{Key, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
     snapshot::{GroupView, Pace},
-    work::{Downtime, Loss, PAUSE, ValidatorWork},
+    work::{Loss, PAUSE, Proof, Span, ValidatorWork},
 };
 
 pub(super) mod counted;
@@ -87,7 +87,7 @@ struct KeyRecord {
     /// When chance last ceased to explain a run of its misses.
     blamed_at: Option<Mono>,
     /// What the newest commit or vote shows it to have missed alone.
-    miss: Option<Downtime>,
+    miss: Option<Span>,
     /// A time after which it has signed, however long ago.
     last_signed_at: Mono,
     /// How many validators were absent at its last signature. On some chains a tenth always is.
@@ -115,8 +115,8 @@ fn spread(block_time: u64) -> u64 {
     2 + 5_000 / block_time.max(1)
 }
 
-fn missed_for(millis: u64, now: Mono) -> Downtime {
-    Downtime { from: Mono(now.0.saturating_sub(millis)), ..Downtime::at(Loss::Signatures, now) }
+fn missed_for(millis: u64, now: Mono) -> Span {
+    Span { from: Mono(now.0.saturating_sub(millis)), ..Span::at(Loss::Signatures, Proof::Proven, now) }
 }
 
 impl Policy {
@@ -151,7 +151,7 @@ impl KeyRecord {
             let missed = if self.unsigned_for == 0 { millis / blocks.max(1) } else { millis };
             self.missed_blocks += if self.unsigned_for == 0 { 1 } else { blocks };
             self.unsigned_for += missed.clamp(1, LONGEST_BLOCK);
-            // One commit stands for all since the one that was read before. The record takes withheld misses as one failure,
+            // One commit stands for all since the one that was read before. The judge takes withheld misses as one failure,
             // so it gets little more than this run.
             let was_chance = self.odds.may_be_chance;
             let withheld = self.odds.note_miss(usual, elapsed);
@@ -205,6 +205,30 @@ impl Signatures {
             }
             _ => {}
         }
+    }
+
+    pub fn store_key(&self, replica: &str) -> Option<StoredKey> {
+        let key = self.keys.get(replica).filter(|key| !key.address.is_empty())?;
+        let (blocks, millis) = key.count_own_misses();
+        Some(StoredKey {
+            address: key.address.clone(),
+            missed_blocks: blocks.cast_signed(),
+            missed_for: millis.cast_signed(),
+            usually_absent: key.usually_absent.try_into().unwrap_or(0),
+        })
+    }
+
+    /// A validator that hangs cannot show its key again. Its misses go on only if the next commit lacks its vote too.
+    pub fn resume_key(&mut self, replica: &str, stored: Option<&StoredKey>, now: Mono) {
+        let load = |stored: &StoredKey| KeyRecord {
+            address: stored.address.clone(),
+            missed_blocks: stored.missed_blocks.unsigned_abs(),
+            unsigned_for: stored.missed_for.unsigned_abs(),
+            usually_absent: stored.usually_absent.try_into().unwrap_or(0),
+            polled_at: now,
+            ..KeyRecord::default()
+        };
+        self.keys.extend(stored.map(|stored| (replica.to_owned(), load(stored))));
     }
 
     /// Learns from a poll of its RPC whether a validator follows the chain.
@@ -292,9 +316,13 @@ impl Signatures {
             return None;
         }
         // One that keeps falling behind would always be catching up.
-        if target.state.work.record.is_unreliable()
+        if target
+            .state
+            .work
+            .verdict
+            .of(Loss::Signatures)
+            .is_some_and(|fault| fault.is_unreliable && fault.have_added_up)
             && target.state.latest_values.heads.was_near_the_head() != Some(false)
-            && target.state.work.record.episode().is_some_and(|episode| episode.fires)
         {
             return Some(Pace::InStepWithoutSigning);
         }

@@ -59,5 +59,5 @@ fn skipped_slots_make_no_node_suspect() {
 fn stall_at_a_skipped_slot_counts_from_the_next_block() {
     // The node has the block of second 120. The next is that of second 144, which the other's poll at 145 shows.
     let states = follow(Family::EthereumConsensus, 12_000, 1, 130_000);
-    assert_eq!(states, [(HealthState::Suspect, 151), (HealthState::Unhealthy, 141 + 180)]);
+    assert_eq!(states, [(HealthState::Suspect, 151), (HealthState::Unhealthy, 145 + 180)]);
 }

@@ -14,7 +14,7 @@ use super::{
 use crate::{
     chain::{Chain, ReferenceHead, Split},
     health::HealthState,
-    plan::steps::{Due, Situation, acted_at, standby},
+    plan::steps::{Due, Situation, TriggerFacts, acted_at, standby},
     pod::PodView,
     policy::{Key, Policy},
     signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Upgrade, Wall},
@@ -30,9 +30,9 @@ use crate::{
 const ZONE: &str = "topology.kubernetes.io/zone";
 
 impl PolicySnapshot {
-    fn note_triggers(&mut self, fleet: &Fleet, journal: &[Arc<NodeRemediation>], now: Now) {
+    fn note_triggers(&mut self, facts: &TriggerFacts<'_>, journal: &[Arc<NodeRemediation>], now: Now) {
         if self.policy.escalation.standby.is_some() {
-            let situation = Situation { snapshot: self, journal, now, fleet };
+            let situation = Situation { snapshot: self, journal, now, facts };
             let (reset, has_failed) = (standby::find_reset(&situation), standby::has_failed(&situation));
             for target in &mut self.targets {
                 (target.facts.replicas_reset, target.facts.follows_failed_standby) = (reset.clone(), has_failed);
@@ -41,7 +41,7 @@ impl PolicySnapshot {
         }
         for step in Arc::clone(&self.policy).escalation.steps() {
             let Some(trigger) = step.spec().trigger else { continue };
-            for Due { target, evidence, plan } in trigger(&Situation { snapshot: self, journal, now, fleet }) {
+            for Due { target, evidence, plan } in trigger(&Situation { snapshot: self, journal, now, facts }) {
                 self.targets[target].facts.triggers.push(Trigger { step, evidence, plan });
             }
         }
@@ -105,7 +105,8 @@ impl Fleet {
             rollout: self.find_rollout(entry, journal, at),
             unguarded_pod: entry.find_unguarded_pod(),
         };
-        snapshot.note_triggers(self, journal, at);
+        let facts = self.gather_trigger_facts(entry, &snapshot, at);
+        snapshot.note_triggers(&facts, journal, at);
         self.note_switches(&mut snapshot, journal);
         let worked_at = snapshot.note_results(entry, journal, at);
         self.note_priority(entry, &mut snapshot, &worked_at, all, at);
@@ -130,6 +131,7 @@ impl Fleet {
             plan: Arc::clone(&entry.plan),
             head: entry.chain.head(),
             stalled_since,
+            is_pausing: chain.is_pausing(),
             own_halt,
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
@@ -193,10 +195,10 @@ impl<'a> SnapshotSource<'a> {
                 .map(|partner| slot_of(&partner.pod).into_owned()),
             restart_reason: partners.find_restart_reason(target),
             missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
-            is_unreliable: state.work.record.is_unreliable(),
+            is_unreliable: state.work.verdict.is_unreliable(),
             owes_attestation: matches!(state.work.role, RoleWork::Validator(work) if work.owes_attestation),
             overtaken_at: state.latest_values.heads.overtaken_at(),
-            lost_time: state.work.record.count_lost_time(now),
+            lost_time: state.work.verdict.find_proven_loss(),
             is_stopped_sequencer: target.is_sequencer() && state.work.sequencing.is_stopped(),
             live: cached(&target.pod, at.server),
             chain: chain_facts(fleet, network, entry, target, &upgrade, &self.rises, now),
@@ -235,8 +237,14 @@ impl<'a> SnapshotSource<'a> {
 pub(super) fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
     let heads = target.first_head.zip(target.state.latest_values.peak(Signal::Head));
     heads.is_none_or(|(first, (highest, _))| highest <= first)
+        && !target.has_worked_before
         && has_head(policy, target)
         && !target.state.latest_values.heads.awaits_irregular_block()
+}
+
+/// At its last answer, whichever process got that.
+pub(super) fn had_recent_block(target: &TargetEntry, chain: &Chain) -> bool {
+    chain.had_recent_block(&target.voter) || (target.had_recent_block && target.first_head.is_none())
 }
 
 /// Relayers, signers and Ethereum's validator clients have no head of their own.
@@ -271,7 +279,7 @@ fn chain_facts(
         upgrade: near.map(|upgrade| (upgrade.name, upgrade.height)),
         split: view.split,
         moved_at_last_answer: target.answers.last.is_some()
-            && (!policy.votes() || network.chain.had_recent_block(&target.voter)),
+            && (!policy.votes() || had_recent_block(target, &network.chain)),
         witnessed_halt: None,
         needs_target: (target.need_fails && fleet.signs_for_lone_node(entry))
             || (network.own_halt.is_some()
@@ -327,17 +335,18 @@ fn is_near(upgrade: &Upgrade, head: u64, network: &NetworkEntry) -> bool {
 
 /// Whether this pod has not been seen healthy once, or has not done any work.
 pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
-    entry.history.health[target.slot].is_none_or(|health| health.until <= target.first_seen)
-        || awaits_first_block(&entry.policy, target)
-        || awaits_first_attestation(entry, target, now)
-        || entry.signatures.awaits_first_rise(target)
+    !target.has_worked_before
+        && (entry.history.health[target.slot].is_none_or(|health| health.until <= target.known_since)
+            || awaits_first_block(&entry.policy, target)
+            || awaits_first_attestation(entry, target, now)
+            || entry.signatures.awaits_first_rise(target))
 }
 
 /// Whether the rises of an unhealthy node's head were no catching up that a restart would discard.
 fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now: Mono) -> bool {
     let (health, heads) = (target.state.health(), &target.state.latest_values.heads);
     let fires = |signal| health.firing().any(|finding| finding.signal == Some(signal) && !finding.clearing);
-    let was_near = || heads.was_near_the_head() == Some(true) || chain.had_recent_block(&target.voter);
+    let was_near = || heads.was_near_the_head() == Some(true) || had_recent_block(target, chain);
     let lags =
         health.findings.iter().any(|finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag)));
     match heads.progress() {
@@ -395,8 +404,10 @@ fn target_facts(
         None
     };
     // A sync that starts over has time for its first progress.
+    let reached_at =
+        |(height, at): (u64, Mono)| values.heads.find_arrival_at(height).map_or(at, |first| first.min(at));
     let risen_at =
-        if syncing { values.peak(Signal::Head).map(|(_, at)| at) } else { values.last_rise(Signal::Head) };
+        if syncing { values.peak(Signal::Head).map(reached_at) } else { values.last_rise(Signal::Head) };
     let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
     let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
     let asks_for_keys = policy.escalation.r#move.is_some() || policy.escalation.resync.is_some();
@@ -407,7 +418,7 @@ fn target_facts(
         health: target.state.health().clone(),
         syncing,
         sync,
-        head_risen_at: risen_at.unwrap_or(target.first_seen),
+        head_risen_at: risen_at.unwrap_or(target.known_since),
         start: if !entry.answers.has_been_open(&target.pod)
             && values.fault != Some(Fault::Hung)
             && !target.pod.is_pending()

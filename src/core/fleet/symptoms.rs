@@ -111,7 +111,10 @@ impl Fleet {
 /// Sources such as queries do not report `reachable`.
 fn has_answered(target: &TargetEntry) -> bool {
     let values = &target.state.latest_values;
-    values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0) || values.peak(Signal::Head).is_some()
+    let has_answered_an_earlier_process = target.answers.last.is_some() && target.answers.first.is_none();
+    has_answered_an_earlier_process
+        || values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0)
+        || values.peak(Signal::Head).is_some()
 }
 
 fn symptoms(target: &TargetEntry, view: &NetworkView, has_signed: bool, now: Mono) -> Symptoms {
@@ -139,7 +142,8 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, has_signed: bool, now: Mon
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
         missing_work: target.state.missing_work,
-        work: target.state.work.record.clone(),
+        history: target.state.work.history.clone(),
+        verdict: target.state.work.verdict.clone(),
         trend: values.heads.trend(),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]

@@ -7,7 +7,7 @@ use std::{
 
 use super::{
     Fleet, Key, Liveness, MANY_NODES, NetworkEntry, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
-    SlotHistory, TargetEntry, Touched, Wanted, probes,
+    SlotHistory, TargetEntry, Touched, Wanted, periods::KEPT_WITHOUT_POD, probes,
 };
 use crate::{
     chain::Chain,
@@ -93,6 +93,7 @@ impl Fleet {
                         for target in entry.targets.values_mut() {
                             if moved {
                                 target.state.latest_values.forget_from(1);
+                                target.answers.last = target.answers.first.and(target.answers.last);
                                 // No poll may come that would correct what the former sources have shown.
                                 (target.state.work.role, target.optimism, target.unexecuted) =
                                     (RoleWork::new(policy), Optimism::default(), None);
@@ -120,6 +121,9 @@ impl Fleet {
                             only_follows: false,
                             head: None,
                             since: now,
+                            watched_since: now,
+                            unwatched_since: now,
+                            is_resumed: false,
                             answers: PolicyAnswers::default(),
                             polled_sources: super::PolledSources::default(),
                             targets: BTreeMap::new(),
@@ -131,11 +135,11 @@ impl Fleet {
                             liveness: Liveness::default(),
                             expected_duties: ExpectedDuties::default(),
                             idle_clients: BTreeSet::new(),
-                            passed_records: BTreeMap::new(),
+                            between_pods: BTreeMap::new(),
                             voting_powers: super::halts::VotingPowers::new(),
                             proposals: None,
                             signers: BTreeSet::new(),
-                            replicas: BTreeMap::new(),
+                            memory_kills: BTreeMap::new(),
                             records: BTreeMap::new(),
                             templates: super::rollouts::Templates::default(),
                             former_releases: super::former_releases::FormerReleases::default(),
@@ -155,9 +159,7 @@ impl Fleet {
         now: Mono,
     ) {
         let Some(entry) = self.policies.get_mut(key) else { return };
-        if !is_regrouped {
-            entry.pass_on_records(now);
-        }
+        entry.between_pods.retain(|_, past| now.time_since(past.until) < KEPT_WITHOUT_POD);
         entry.former_releases.forget_old(now);
         entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
         let are_all_due =
@@ -181,7 +183,7 @@ impl Fleet {
             if target.pod.images != pod.images {
                 target.unexecuted = None;
             }
-            target.state.work.record.note_crashes(count_new_crashes(policy, target, pod), now);
+            target.state.work.history.note_crashes(count_new_crashes(policy, target, pod), now);
             target.answers.follow(&target.pod, pod);
             target.run.follow(policy, pod);
             if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
@@ -205,7 +207,7 @@ impl Fleet {
             }
         }
         entry.pods = mine.iter().copied().cloned().collect();
-        entry.note_replica_histories();
+        entry.note_memory_kills();
     }
 }
 
@@ -287,6 +289,10 @@ mod tests {
             }
         }
         assert_eq!(sync(&mut fleet, &[("a", "3"), ("b", "4")], 11), [false, true], "b has a new pod");
-        assert_eq!(sync(&mut fleet, &[("a", "3"), ("b", "4"), ("c", "5")], 12), [false, true, false]);
+        assert_eq!(
+            sync(&mut fleet, &[("a", "3"), ("b", "4"), ("c", "5")], 12),
+            [false, true, true],
+            "c had none for a moment"
+        );
     }
 }

@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     plan::Readiness,
+    plan::steps::upgrade::explain_hold_back,
     pod::PodView,
     policy::{
         Key,
@@ -68,8 +69,8 @@ fn standby_is_held_back_only_where_no_full_node_can_be() {
         let pods: Vec<_> = names.iter().map(|name| pod(name, "old", "node start")).collect();
         let fleet = fleet(Family::CometBFT, &json!({"upgrade": {}}), &pods);
         let is_held_back = |name: &&str| {
-            let policy = &fleet.policies[&key(name.split_once('-').unwrap().0)].policy;
-            fleet.explain_hold_back(policy, name, 100, "node:2").is_some()
+            let voters = fleet.list_voters(&fleet.policies[&key(name.split_once('-').unwrap().0)]);
+            explain_hold_back(&voters, name, 100, "node:2").is_some()
         };
         assert_eq!(names.iter().copied().filter(is_held_back).collect::<Vec<_>>(), expected);
     }
@@ -104,8 +105,8 @@ fn pod_under_cosmovisor_is_announced_and_neither_paged_nor_held_back() {
     let upgrade = Scheduled { name: "v2".into(), activation: Activation::Height(100), halts: true };
     let (is_at_risk, lines) = assess(&fleet, &upgrade);
     assert!(!is_at_risk && lines[1].starts_with("n/full-0, n/full-1: Cosmovisor upgrades it"), "{lines:?}");
-    let policy = &fleet.policies[&key("full")].policy;
-    assert_eq!(fleet.explain_hold_back(policy, "full-1", 100, "node:2"), None);
+    let voters = fleet.list_voters(&fleet.policies[&key("full")]);
+    assert_eq!(explain_hold_back(&voters, "full-1", 100, "node:2"), None);
 }
 
 #[test]

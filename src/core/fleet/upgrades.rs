@@ -11,8 +11,9 @@ use super::{
 };
 use crate::{
     health::HealthState,
+    plan::steps::Voter,
     plan::{Step, find_obstacle, steps::Right},
-    policy::{Key, Policy},
+    policy::Key,
     signal::{Mono, Now, Signal, Upgrade},
     snapshot::{Plan, PolicySnapshot, UpgradeFacts},
 };
@@ -88,38 +89,17 @@ impl Fleet {
         }
     }
 
-    /// Why the pod `uid` has to keep its release and its data for now. No block comes until most validators have switched,
-    /// so one node cannot try the new release first: one goes last instead.
-    pub(crate) fn explain_hold_back(
-        &self,
-        policy: &Policy,
-        uid: &str,
-        height: u64,
-        image: &str,
-    ) -> Option<String> {
-        let entry = self.policies.get(&Key::of(policy))?;
-        let voting = || self.neighbours(entry).filter(|(_, of)| of.voting.is_some());
-        let nodes = || voting().flat_map(|(_, of)| of.targets.values().map(move |target| (of, &**target)));
-        let has_image = |(of, target): &(&PolicyEntry, &TargetEntry)| {
-            of.policy.node_container(&target.pod).is_some_and(|container| container.image == image)
+    pub(super) fn list_voters<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Voter<'a>> {
+        let voting = self.neighbours(entry).filter(|(_, of)| of.voting.is_some());
+        let nodes = voting.flat_map(|(_, of)| of.targets.values().map(move |target| (of, &**target)));
+        let describe = |(of, target): (&'a PolicyEntry, &'a TargetEntry)| Voter {
+            policy: &of.policy,
+            pod: &target.pod,
+            can_be_held_back: self.can_be_held_back(of, target),
+            is_standby: self.is_standby(target),
+            highest_head: target.state.latest_values.peak(Signal::Head).map(|(head, _)| head),
         };
-        let spare = nodes().filter(|node| !has_image(node) && self.can_be_held_back(node.0, node.1));
-        let (_, held) = spare.max_by_key(|(_, of)| (!self.is_standby(of), !of.pod.is_serving(), &of.pod.name))?;
-        if held.pod.uid != uid {
-            return None;
-        }
-        let has_passed = |target: &TargetEntry| {
-            target.state.latest_values.peak(Signal::Head).is_some_and(|(head, _)| head > height + 1)
-        };
-        let others = || nodes().filter(|(_, target)| target.pod.uid != uid && !target.pod.terminating);
-        let switched: Vec<_> = others().filter(has_image).map(|(_, target)| target).collect();
-        let is_proven = if switched.is_empty() {
-            others().any(|(_, target)| has_passed(target))
-        } else {
-            switched.iter().all(|target| has_passed(target) && target.pod.waiting_reason.is_empty())
-        };
-        (!is_proven)
-            .then(|| format!("it is held back with its old data until the others have passed height {height}"))
+        nodes.map(describe).collect()
     }
 
     fn can_be_held_back(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {

@@ -39,6 +39,10 @@ pub(super) struct Hold {
     /// When the last uninterrupted run of breaching readings began.
     run_since: Mono,
     window: Window,
+    /// Whether it never fires, because the judge decides that.
+    pub only_measures: bool,
+    /// Since when, and for how many milliseconds, an earlier process saw the breach. The next reading continues or ends it.
+    pub resumed: Option<(Mono, u64)>,
 }
 
 /// The last known samples, one bit each, newest lowest; set if the sample breached.
@@ -57,12 +61,23 @@ impl Hold {
             turned_at: now,
             run_since: now,
             window: Window::default(),
+            only_measures: false,
+            resumed: None,
         }
     }
 
     /// Since when every reading has breached; `None` if the newest does not.
     pub fn run_since(&self) -> Option<Mono> {
         (self.rule_match == RuleMatch::Breach).then_some(self.run_since)
+    }
+
+    /// Since when it has been breached, and for how many milliseconds of that time this was seen.
+    pub fn find_breach(&self, now: Mono) -> Option<(Mono, u64)> {
+        match self.phase {
+            Phase::Calm => self.resumed,
+            Phase::Breaching { since, frozen } => Some((since, now.since(since).saturating_sub(frozen))),
+            Phase::Firing { since } => (self.rule_match != RuleMatch::Clear).then_some((since, now.since(since))),
+        }
     }
 
     pub fn phase(&self) -> Phase {
@@ -94,6 +109,13 @@ impl Hold {
         if reading == RuleMatch::Breach && self.rule_match != RuleMatch::Breach {
             self.run_since = began;
         }
+        if let Some((since, lasted)) = self.resumed.take_if(|_| reading != RuleMatch::Unknown)
+            && reading == RuleMatch::Breach
+        {
+            self.turn(reading, now);
+            (self.phase, has_advanced) =
+                (Phase::Breaching { since, frozen: began.since(since).saturating_sub(lasted) }, true);
+        }
         // Each pass either ends a breach or advances it, so the loop terminates.
         loop {
             self.turn(self.counted(rule, reading), now);
@@ -124,8 +146,8 @@ impl Hold {
     pub fn next(&self, rule: &Rule, stale_after: u64) -> Option<Mono> {
         match (self.phase, self.rule_match) {
             (Phase::Breaching { since, frozen }, RuleMatch::Breach) => match rule.trigger {
-                Trigger::For(hold) => Some(since.plus(hold).plus(frozen)),
-                Trigger::Samples { .. } => None,
+                Trigger::For(hold) if !self.only_measures => Some(since.plus(hold).plus(frozen)),
+                Trigger::For(_) | Trigger::Samples { .. } => None,
             },
             (Phase::Calm, RuleMatch::Unknown) if self.window.bits == 0 => None,
             (_, RuleMatch::Unknown) => Some(self.turned_at.plus(stale_after)),

@@ -4,10 +4,12 @@
 //! [`hold::RuleMatch`]s to the rule; [`hold::Hold`] tracks for how long, and decides when the rule fires and clears. The result
 //! does not depend on how often health is evaluated: each evaluation replays the time since the last one event by event, so
 //! that every `for` ends and every sample goes stale exactly when due.
+//!
+//! Four rules of the presets only measure: `work` hands their readings to the judge.
 
 mod absent;
 mod hold;
-mod lost_work;
+
 mod over_time;
 mod rule;
 mod stalled;
@@ -18,6 +20,7 @@ mod testing;
 #[cfg(test)]
 mod tests;
 mod threshold;
+mod work;
 
 pub use rule::read;
 pub use state::{Finding, HealthState, TargetHealth};

@@ -1,6 +1,6 @@
 //! One rule applied to one target: its input, the result, and its history.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use mainstay_resources::policy::{Mode, Severity};
 
@@ -16,15 +16,18 @@ use crate::{
     chain::NetworkView,
     policy::{Condition, FAILED_FOR, Policy, Rule, Trigger, words},
     signal::{Arrival, HeadHistory, LatestValues, Mono, Signal, Unknown, Value},
+    work::CONFIRMED_AFTER,
 };
 
-/// How a rule of the preset treats a node. `waits_for_sync` applies to every role, the rest to those that serve clients.
+/// How a rule of the preset treats a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Serving {
     /// A node that syncs has to come as close to the head as one whose rule has fired.
     waits_for_sync: bool,
     /// A breach that has lasted longer (milliseconds) takes the node out of its Services before the rule fires.
     reroute_after: Option<u64>,
+    /// Whether the judge decides when it fires.
+    is_judged: bool,
 }
 
 impl Serving {
@@ -40,6 +43,7 @@ impl Serving {
         Self {
             waits_for_sync: is_critical && rule.signal == Signal::HeadLag,
             reroute_after: after.filter(|_| applies && affects_clients),
+            is_judged: super::work::is_judged(policy, rule),
         }
     }
 }
@@ -73,7 +77,7 @@ impl RuleState {
             evidence_at: now,
         };
         state.advance(None, now);
-        state
+        state.with(serving)
     }
 
     pub fn rule(&self) -> &Rule {
@@ -82,8 +86,40 @@ impl RuleState {
 
     /// Its history stays.
     pub fn with(mut self, serving: Serving) -> Self {
-        self.serving = serving;
+        (self.serving, self.hold.only_measures) = (serving, serving.is_judged);
         self
+    }
+
+    pub const fn is_judged(&self) -> bool {
+        self.serving.is_judged
+    }
+
+    pub fn last_match(&self) -> RuleMatch {
+        self.hold.rule_match()
+    }
+
+    /// The message about the newest sample that breached it, and when that was observed.
+    pub fn evidence(&self) -> (&str, Mono) {
+        (&self.evidence, self.evidence_at)
+    }
+
+    /// Since when every reading has breached it. A stall begins with the first block that the node lacks.
+    pub fn run_since(&self, heads: &HeadHistory) -> Option<Mono> {
+        self.hold.run_since().map(|run| self.mark.as_ref().and(heads.overtaken_at()).unwrap_or(run))
+    }
+
+    /// For the next process, unless the history has it.
+    pub fn find_breach(&self, now: Mono) -> Option<(Mono, u64)> {
+        self.hold.find_breach(now).filter(|_| !self.is_judged())
+    }
+
+    /// It fires only after new observations, however long it has lasted before.
+    pub fn resume_breach(&mut self, since: Mono, lasted: u64) {
+        if let (Trigger::For(hold), false) = (self.rule.trigger, self.is_judged()) {
+            let confirmed_after =
+                if self.rule.severity == Severity::Warning { Duration::ZERO } else { CONFIRMED_AFTER };
+            self.hold.resumed = Some((since, lasted.min(Mono(hold).before(confirmed_after).0)));
+        }
     }
 
     pub const fn reroute_after(&self) -> Option<u64> {
@@ -208,6 +244,7 @@ impl RuleState {
             self.evidence_at = self.course.observed_at;
         }
         match self.hold.phase() {
+            Phase::Calm if self.is_judged() => {}
             Phase::Calm => self.evidence.clear(),
             Phase::Breaching { .. } | Phase::Firing { .. } => {
                 if has_advanced || (is_new && matches!(reading, RuleMatch::Breach | RuleMatch::Between)) {
@@ -221,6 +258,7 @@ impl RuleState {
     pub fn finding(&self, ready_since: Option<Mono>, heads: &HeadHistory) -> Option<Finding> {
         let (breach_since, firing) = match self.hold.phase() {
             Phase::Calm => return None,
+            _ if self.is_judged() => return None,
             Phase::Breaching { since, .. } => (since, false),
             Phase::Firing { since } => (since, true),
         };
@@ -247,8 +285,7 @@ impl RuleState {
         // The closed port of a start has failed no client, and is open once the pod is ready. A lag is still there.
         let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
         let lasted = |since: Mono| self.evidence_at.since(since.max(counts_from));
-        let since = self.hold.run_since().map(|run| self.mark.as_ref().and(heads.overtaken_at()).unwrap_or(run));
-        since.is_some_and(|since| lasted(since) >= after)
+        self.run_since(heads).is_some_and(|since| lasted(since) >= after)
     }
 
     /// Returns when a stall that begins now has begun.

@@ -7,15 +7,15 @@ use mainstay_resources::policy::Severity;
 use super::{
     Finding, HealthState, TargetHealth,
     hold::Phase,
-    lost_work::LostWork,
     over_time::AgingSample,
     rule::{RuleState, Serving},
+    work::Work,
 };
 use crate::{
     chain::NetworkView,
     policy::{Condition, Limit, Policy, Rule},
     signal::{Arrival, LatestValues, Mono, Poll, Progress, Reading, Signal, Unknown},
-    work::{Loss, MissingWork, RoleWork},
+    work::{Loss, MissingWork, Proof, RoleWork},
 };
 
 /// The observations and the health of one target: one pod uid under one policy.
@@ -25,7 +25,7 @@ pub struct TargetState {
     pub latest_values: LatestValues,
     /// What it has to do before it can be healthy, although no rule objects.
     pub missing_work: Option<MissingWork>,
-    pub work: LostWork,
+    pub work: Work,
     rules: Vec<RuleState>,
     health: TargetHealth,
     /// Up to when health has been evaluated.
@@ -46,7 +46,7 @@ impl TargetState {
         Self {
             latest_values: LatestValues::default(),
             missing_work: None,
-            work: LostWork::default(),
+            work: Work::default(),
             rules: rules.iter().map(|rule| RuleState::new(rule, Serving::default(), now)).collect(),
             health: TargetHealth {
                 kind: HealthState::Unknown,
@@ -107,10 +107,15 @@ impl TargetState {
                 rule.advance(arrived, at);
             }
             self.evaluated_at = at;
-            self.conclude(at);
+            // What a judged rule has measured counts only with the verdict.
+            if self.work.verdict.faults.iter().all(|fault| fault.loss == Loss::Other)
+                && !self.rules.iter().any(|rule| rule.is_judged() && rule.is_breached())
+            {
+                self.conclude(at);
+            }
         }
         self.evaluated_at = self.evaluated_at.max(now);
-        self.work.note(&self.rules, &self.latest_values, self.find_other_loss(), view, now);
+        self.work.evaluate(&self.rules, &self.latest_values, self.find_other_loss(), view, now);
         self.conclude(now);
         self.report(now);
         before != self.outline()
@@ -131,7 +136,20 @@ impl TargetState {
 
     /// The next instant at which time alone changes something, after an evaluation.
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.next_event(&[])
+        let judged = self.work.verdict.faults.iter().filter_map(|fault| fault.needs_step_at);
+        judged.filter(|at| *at > self.evaluated_at).chain(self.next_event(&[])).min()
+    }
+
+    /// The rules that are breached, each with the start and the observed milliseconds of its breach.
+    pub fn list_breaches(&self, now: Mono) -> impl Iterator<Item = (&Rule, (Mono, u64))> {
+        self.rules.iter().filter_map(move |state| Some((state.rule(), state.find_breach(now)?)))
+    }
+
+    /// Continues one of them in the next process, if the first reading there breaches the rule too.
+    pub fn resume_breach(&mut self, rule: &str, since: Mono, lasted: u64) {
+        if let Some(state) = self.rules.iter_mut().find(|state| state.rule().name == rule) {
+            state.resume_breach(since, lasted);
+        }
     }
 
     /// Since when the target has been continuously healthy; `None` while it is not.
@@ -151,19 +169,21 @@ impl TargetState {
         reported.chain(due).min().map(|at| at.max(self.evaluated_at))
     }
 
-    /// What the rules alone show to be lost.
-    fn find_other_loss(&self) -> Option<Loss> {
-        if self.rules.iter().any(|state| state.rule().severity >= Severity::Critical && state.is_breached()) {
+    /// What shows that it does not work, beside the rules that the judge decides.
+    fn find_other_loss(&self) -> Option<Proof> {
+        let counts = |state: &RuleState| state.rule().severity >= Severity::Critical && !state.is_judged();
+        if self.rules.iter().any(|state| counts(state) && state.is_breached()) {
             let catches_up = super::rule::is_syncing(&self.latest_values)
                 || self.latest_values.heads.progress() == Progress::Gains;
-            return Some(if catches_up || self.work.is_starting { Loss::Unjudged } else { Loss::Other });
+            return Some(if catches_up || self.work.is_starting { Proof::Symptom } else { Proof::Proven });
         }
-        (self.missing_work.is_some() || self.find_blind_rule().is_some()).then_some(Loss::Unjudged)
+        (self.missing_work.is_some() || self.find_blind_rule().is_some()).then_some(Proof::Symptom)
     }
 
     /// Updates the health state.
     fn conclude(&mut self, at: Mono) {
-        let critical = || self.rules.iter().filter(|state| state.rule().severity >= Severity::Critical);
+        let critical =
+            || self.rules.iter().filter(|state| state.rule().severity >= Severity::Critical && !state.is_judged());
         let by_work = self.work.health(&self.rules);
         let kind = if by_work == HealthState::Unhealthy
             || critical().any(|state| matches!(state.phase(), Phase::Firing { .. }))
@@ -209,7 +229,7 @@ impl TargetState {
         let ready_since = (self.health.kind != HealthState::Healthy).then(|| self.ready_since()).flatten();
         let mut findings: Vec<Finding> =
             self.rules.iter().filter_map(|rule| rule.finding(ready_since, &self.latest_values.heads)).collect();
-        self.work.add_finding(&mut findings, &self.rules, ready_since.is_some(), now);
+        findings.extend(self.work.list_findings(&self.rules, ready_since, now));
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
         // What is lowest now need not be what runs out first.
         let is_forecast = |name: &str| {
@@ -234,8 +254,9 @@ impl TargetState {
                 format!("rule {} cannot be evaluated: {}", rule.name, state.blindness())
             };
         } else if self.health.kind == HealthState::Unknown {
-            self.health.unknown =
-                self.missing_work.map_or_else(|| self.work.describe(now), |missing| missing.what.into());
+            self.health.unknown = self
+                .missing_work
+                .map_or_else(|| self.work.explain_doubt(&self.rules, now), |missing| missing.what.into());
         }
     }
 

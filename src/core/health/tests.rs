@@ -146,7 +146,7 @@ fn invalid_answer_is_not_silence() {
 
 #[test]
 fn breach_fires_by_timer_and_counts_from_the_request() {
-    let mut scene = Scene::new(vec![Rule { trigger: Trigger::For(10_000), ..silent() }]);
+    let mut scene = Scene::new(vec![Rule { name: "written".into(), trigger: Trigger::For(10_000), ..silent() }]);
     scene.silent(5);
     assert_eq!(scene.next(), Some(15_000));
     assert_eq!(scene.at(14), Suspect);

@@ -9,6 +9,7 @@ mod neighbours;
 mod pages;
 mod replica;
 mod shared;
+mod stored;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
@@ -16,7 +17,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_resources::policy::{OutageStatus, Role, Severity};
+use mainstay_resources::policy::{Role, Severity};
 use replica::State;
 
 use crate::{
@@ -30,9 +31,10 @@ use crate::{
 pub use diagnosis::{Case, SharedFault, Symptoms, diagnose};
 pub use id::{TOGETHER, make_id};
 pub use neighbours::Neighbour;
-pub use pages::{Handling, Obstacle, SharedPage, Urgency};
+pub use pages::{Handling, Obstacle, Page, SharedPage};
 pub use replica::Outage;
 pub use shared::{Extent, POLICY_PAGE, SharedOutage};
+pub use stored::{find_start_of_shared_outage, is_young};
 
 const MINUTE: u64 = 60_000;
 /// The longest [`patience`].
@@ -78,6 +80,8 @@ pub struct Outages {
     /// When it last had one.
     chain_alert_at: Option<Mono>,
     observed_at: Mono,
+    /// The incidents without a page that [`Self::take_ended_incidents`] has not returned yet.
+    unpaged: BTreeSet<String>,
 }
 
 /// What is known beside the snapshot.
@@ -112,28 +116,6 @@ pub struct OtherIncident {
 }
 
 impl Outages {
-    /// Continues after another process, which reported these. `shared_since`: the start of its alert about the whole policy.
-    pub fn resume(had_pods: bool, has_worked: bool, shared_since: Option<Mono>) -> Self {
-        Self { had_pods, has_worked, shared: shared_since.map(SharedOutage::resumed), ..Self::default() }
-    }
-
-    /// Continues an outage that another process reported.
-    pub fn resume_outage(&mut self, listed: &OutageStatus, since: Mono, urgency: Option<Urgency>) {
-        let cause = Cause::parse(&listed.cause).unwrap_or(Cause::Unknown);
-        let mut outage = Outage::begin(
-            since,
-            &listed.pod,
-            Diagnosis::new(cause, "as reported before Mainstay's leader changed"),
-        );
-        (outage.incident, outage.urgency, outage.is_unreliable) =
-            (listed.incident.clone(), urgency, listed.intermittent);
-        outage.shared_page = Some(listed.shared_page.clone()).filter(|key| !key.is_empty());
-        if let Some((shared, key)) = self.shared.as_mut().zip(outage.shared_page.as_ref()) {
-            shared.page.clone_from(key);
-        }
-        self.replicas.insert(listed.replica.clone(), Some(Box::new(outage)));
-    }
-
     fn all_mut(&mut self) -> impl Iterator<Item = &mut Outage> {
         self.replicas.values_mut().filter_map(Option::as_deref_mut)
     }
@@ -145,6 +127,15 @@ impl Outages {
 
     pub fn of(&self, replica: &str) -> Option<&Outage> {
         self.replicas.get(replica)?.as_deref()
+    }
+
+    /// The ids of the incidents whose last outage has ended, without a page, since the last call.
+    pub fn take_ended_incidents(&mut self) -> BTreeSet<String> {
+        let mut ended = std::mem::take(&mut self.unpaged);
+        for (_, outage) in self.all() {
+            ended.remove(&outage.incident);
+        }
+        ended
     }
 
     pub const fn shared(&self) -> Option<&SharedOutage> {
@@ -197,6 +188,9 @@ impl Outages {
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
 
+        let unpaged =
+            self.all().filter(|(_, outage)| !outage.is_paged()).map(|(_, outage)| outage.incident.clone());
+        self.unpaged.extend(unpaged.collect::<Vec<_>>());
         let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
         let difference = diagnosis::Difference::find(snapshot, now.mono);
         let mut chosen = representatives(policy, &snapshot.targets);
@@ -222,8 +216,7 @@ impl Outages {
             }
             let Some(entry) = self.replicas.get_mut(slot) else { continue };
             let symptoms = seen.symptoms.get(&target.facts.uid);
-            let since =
-                entry.as_ref().map_or_else(|| failing_since(target, symptoms, now.mono), |outage| outage.since);
+
             let before = entry.as_ref().map(|outage| outage.current.clone());
             let case = symptoms.map(|symptoms| Case {
                 policy,
@@ -248,6 +241,8 @@ impl Outages {
                 outage.repetition.take_if(|(uid, _)| *uid != target.facts.uid);
             }
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
+                entry.take_if(|outage| outage.has_ended_unseen(&case, &diagnosis));
+                let since = failing_since(target, symptoms, now.mono);
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
                 let outage = entry.get_or_insert_with(begin);
                 outage.note_failure(&case, diagnosis);
@@ -300,7 +295,7 @@ impl Outages {
             let paged = self
                 .all()
                 .map(|(_, outage)| outage)
-                .find(|outage| outage.pod == facts.pod && outage.shared_page.is_some());
+                .find(|outage| outage.pod == facts.pod && outage.page.shared_key().is_some());
             if let Some(outage) = paged.cloned() {
                 self.replicas.entry(facts.slot.clone()).or_insert(Some(Box::new(outage)));
             }
@@ -401,7 +396,7 @@ fn failing_since(target: &TargetSnapshot, symptoms: Option<&Symptoms>, now: Mono
         return now;
     }
     let missing_since = symptoms.and_then(|symptoms| symptoms.missing_work?.since);
-    let lost_since = symptoms.and_then(|symptoms| Some(symptoms.work.episode()?.since));
+    let lost_since = symptoms.and_then(|symptoms| symptoms.verdict.find_loss_since());
     health
         .critical()
         .map(|finding| finding.breach_since)

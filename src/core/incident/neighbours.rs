@@ -37,7 +37,7 @@ impl Outages {
             policy: policy.to_owned(),
             cause: outage.current.cause,
             since: outage.since,
-            has_shared_page: outage.shared_page.is_some(),
+            has_shared_page: outage.page.shared_key().is_some(),
         })
     }
 

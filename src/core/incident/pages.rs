@@ -16,15 +16,29 @@ use crate::{
 
 /// A step that is due at the same moment as an alert comes first.
 const STEP_FIRST: u64 = 1_000;
+/// A change of the leader delays a step by about this, so the page about its absence waits as much longer.
+const CHANGE_OF_LEADER: u64 = 40_000;
 
 /// A standby that has started works after this time.
 const TAKES_OVER_WITHIN: u64 = 3 * MINUTE;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Urgency {
-    /// It makes progress, and another pod does its work.
-    Message,
-    Page,
+/// What a person has about an outage. Nothing else sends or ends a page about a replica.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Page {
+    NotDue,
+    /// Only a notice: it makes progress, and another pod does its work.
+    Notice,
+    Own,
+    /// The remediation of this name has asked for it, and says where it goes.
+    OfStep(String),
+    /// One with other replicas, by the end of its key.
+    Shared(String),
+}
+
+impl Page {
+    pub fn shared_key(&self) -> Option<&str> {
+        if let Self::Shared(key) = self { Some(key) } else { None }
+    }
 }
 
 /// What is being done about a replica.
@@ -36,7 +50,7 @@ pub enum Handling {
     Verifying,
     /// It is the standby to which a step has just moved the work.
     TakingOver,
-    /// A remediation has an active alert about it, or is about to send one.
+    /// A remediation asks a person about it, or is about to send a page.
     Alerted,
     Blocked(Obstacle),
     Nothing,
@@ -150,8 +164,10 @@ impl Outages {
     pub(super) fn follow_shared_pages(&mut self, policy: &Policy, now: Mono) {
         let shared = self.shared.clone();
         let name = |outage: &Outage| (outage.group().0.to_owned(), outage.group().1);
-        let of_groups: BTreeMap<_, _> =
-            self.all().filter_map(|(_, outage)| Some((name(outage), outage.shared_page.clone()?))).collect();
+        let of_groups: BTreeMap<_, _> = self
+            .all()
+            .filter_map(|(_, outage)| Some((name(outage), outage.page.shared_key()?.to_owned())))
+            .collect();
         for outage in self.all_mut() {
             let of_policy = shared.as_ref().filter(|shared| {
                 shared.extent != Extent::Many
@@ -159,25 +175,27 @@ impl Outages {
                     || shared.cause == outage.diagnosis.cause
             });
             if shared.is_none() && !policy.pages() {
-                outage.shared_page = None;
+                if outage.page.shared_key().is_some() {
+                    outage.page = Page::NotDue;
+                }
             } else if let Some(shared) =
                 of_policy.filter(|_| outage.fails() && !outage.is_paged() && outage.covered_at != Some(now))
             {
-                outage.shared_page = Some(shared.page.clone());
-            } else if outage.may_share_page(now) {
-                outage.shared_page = of_groups.get(&name(outage)).cloned();
+                outage.page = Page::Shared(shared.page.clone());
+            } else if let Some(key) = of_groups.get(&name(outage)).filter(|_| outage.may_share_page(now)) {
+                outage.page = Page::Shared(key.clone());
             }
         }
         let mut pages = BTreeMap::new();
-        for (key, outage) in self.all().filter_map(|(_, outage)| Some((outage.shared_page.as_ref()?, outage))) {
-            let of_policy = shared.as_ref().filter(|shared| shared.page == *key);
+        for (key, outage) in self.all().filter_map(|(_, outage)| Some((outage.page.shared_key()?, outage))) {
+            let of_policy = shared.as_ref().filter(|shared| shared.page == key);
             let new = || SharedPage {
                 since: of_policy.map_or(outage.since, |shared| shared.since),
                 incident: outage.incident.clone(),
                 diagnosis: outage.diagnosis.clone(),
             };
             let known = self.shared_pages.get(key);
-            let page = pages.entry(key.clone()).or_insert_with(|| known.cloned().unwrap_or_else(new));
+            let page = pages.entry(key.to_owned()).or_insert_with(|| known.cloned().unwrap_or_else(new));
             let is_most_frequent =
                 known.is_none() && of_policy.is_some_and(|shared| shared.cause == outage.diagnosis.cause);
             if outage.diagnosis.depth() > page.diagnosis.depth() || is_most_frequent {
@@ -209,8 +227,8 @@ impl Outages {
 
     pub(super) fn describe_for_steps(&self, policy: &Policy, target: &TargetFacts, now: Mono) -> OutageFacts {
         let Some(outage) = self.of(&target.slot) else { return OutageFacts::default() };
-        let shares_page =
-            outage.shared_page.is_some() || (outage.covered_at == Some(now) && !outage.has_step_page);
+        let shares_page = outage.page.shared_key().is_some()
+            || (outage.covered_at == Some(now) && !matches!(outage.page, Page::OfStep(_)));
         // The step `page` is about one pod.
         let will_share =
             || policy.pages() && target.health.kind == HealthState::Unhealthy && self.has_companion(outage, now);
@@ -247,16 +265,18 @@ impl Outages {
             let (target, handling) = (targets.get(replica.as_str()).copied(), handling(replica));
             outage.was_repaired |=
                 outage.absent_since.is_some() && matches!(handling, Handling::Repairing | Handling::Verifying);
-            outage.has_step_page = matches!(handling, Handling::Alerted);
-            // Also without a page: a new leader does not know that of a remediation as active.
+
             next = next.into_iter().chain(outage.ends_at().filter(|end| *end > now)).min();
             // A policy with a higher priority watches the pod, or the conflict has its own alert.
             if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
-                outage.urgency = None;
+                if matches!(outage.page, Page::Notice | Page::Own) {
+                    outage.page = Page::NotDue;
+                }
             } else if outage.fails() && !outage.is_paged() {
                 // A standby costs no signature, so it has the time for its own restart.
                 let is_standby = self.standbys.contains(replica);
                 let patience = if is_standby { LONGEST_PATIENCE + STEP_FIRST } else { patience };
+                let patience = patience + if outage.is_resumed { CHANGE_OF_LEADER } else { 0 };
                 let deadline = outage.since.plus(patience);
                 // No event says that a verification has lasted too long for a validator.
                 let again = (policy.role == Role::Validator && matches!(handling, Handling::Repairing))
@@ -271,7 +291,9 @@ impl Outages {
                 let is_drained =
                     is_standby && target.is_none_or(|target| target.pod.terminating || target.pod.node.is_none());
                 if is_drained || (outage.progresses && another_serves) {
-                    outage.urgency = is_overdue.then_some(Urgency::Message).or(outage.urgency);
+                    if is_overdue {
+                        outage.page = Page::Notice;
+                    }
                 } else if is_overdue || is_hopeless {
                     due.push(replica.clone());
                 }
@@ -283,15 +305,31 @@ impl Outages {
         next
     }
 
+    /// Gives an outage the page that a remediation asks for, unless it has one.
+    pub fn request_page(&mut self, replica: &str, remediation: &str) {
+        if let Some(Some(outage)) = self.replicas.get_mut(replica)
+            && !outage.is_paged()
+        {
+            outage.page = Page::OfStep(remediation.into());
+        }
+    }
+
+    /// A page outlasts the remediation that asked for it.
+    pub fn take_over_pages(&mut self, is_deleted: impl Fn(&str) -> bool) {
+        for outage in self.all_mut().filter(|of| matches!(&of.page, Page::OfStep(name) if is_deleted(name))) {
+            outage.page = Page::Own;
+        }
+    }
+
     fn page(&mut self, policy: &Policy, replica: &str, now: Mono) {
         let is_shared = policy.pages()
             && self.of(replica).is_some_and(|outage| !outage.is_paged() && self.has_companion(outage, now));
         let Some(Some(outage)) = self.replicas.get_mut(replica) else { return };
         if is_shared {
-            outage.shared_page = Some(format!("{}-{}", outage.incident, outage.diagnosis.cause.name()));
+            outage.page = Page::Shared(format!("{}-{}", outage.incident, outage.diagnosis.cause.name()));
             self.follow_shared_pages(policy, now);
         } else if !outage.is_paged() {
-            outage.urgency = Some(Urgency::Page);
+            outage.page = Page::Own;
         }
     }
 }

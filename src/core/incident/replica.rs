@@ -3,9 +3,8 @@
 use mainstay_resources::policy::Role;
 
 use super::{
-    LONGEST_PATIENCE, MINUTE, Urgency,
+    MINUTE, Page,
     diagnosis::{find_crash_loop, has_not_recovered_from_exit},
-    patience,
 };
 use crate::{
     cause::{Cause, Diagnosis, Effect},
@@ -13,7 +12,7 @@ use crate::{
     pod::Place,
     signal::{HeadHistory, Mono, Progress},
     snapshot::SyncFacts,
-    work::PAUSE,
+    work::{Loss, PAUSE},
 };
 
 /// An outage is over when the replica has worked for this long without interruption.
@@ -43,25 +42,20 @@ pub struct Outage {
     pub quote: Option<crate::signal::log::Quote>,
     /// Whether it is a full node to which Services still send the requests of clients.
     pub gets_requests: bool,
-    /// Its own alert.
-    pub urgency: Option<Urgency>,
-    /// The key of the page that it shares with other replicas.
-    pub shared_page: Option<String>,
-    /// Whether a remediation has an alert about it.
-    pub(super) has_step_page: bool,
+    pub page: Page,
     /// When an alert of its network, or of another policy on its pod, last covered it.
     pub(super) covered_at: Option<Mono>,
     pub(super) state: State,
-    state_since: Mono,
+    pub(super) state_since: Mono,
     /// Since when `current` has had its cause.
-    current_since: Mono,
+    pub(super) current_since: Mono,
     /// Whether it loses work now, and has lost enough for a page once its time is up.
     pub(super) has_lost_enough: bool,
     pub(super) is_unreliable: bool,
     /// Whether it crashes again and again, and no step of its policy can end that.
     pub(super) crashes_in_vain: bool,
     /// When an init container was last seen running.
-    initialised_at: Option<Mono>,
+    pub(super) initialised_at: Option<Mono>,
     /// Whether it starts or catches up.
     pub progresses: bool,
     /// The uid of its pod, if that has outages again and again.
@@ -71,6 +65,10 @@ pub struct Outage {
     pub(super) absent_since: Option<Mono>,
     /// Whether it had no pod during a repair, so that it was not scaled away.
     pub(super) was_repaired: bool,
+    /// Whether an earlier leader has begun it.
+    pub(super) is_resumed: bool,
+    /// The uid and the restarts of its pod before a long time in which no leader may have watched it.
+    pub(super) last_seen_run: Option<(String, u64)>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -96,8 +94,7 @@ impl Outage {
             incident: String::new(),
             since,
             fault_since: since,
-            shared_page: None,
-            has_step_page: false,
+            page: Page::NotDue,
             covered_at: None,
             pod: pod.to_owned(),
             current: diagnosis.clone(),
@@ -105,7 +102,7 @@ impl Outage {
             effect: Effect::default(),
             quote: None,
             gets_requests: false,
-            urgency: None,
+
             state: State::Failing,
             state_since: since,
             current_since: since,
@@ -118,6 +115,8 @@ impl Outage {
             silent_on: None,
             absent_since: None,
             was_repaired: false,
+            is_resumed: false,
+            last_seen_run: None,
         }
     }
 
@@ -131,8 +130,8 @@ impl Outage {
     }
 
     /// Whether a person has a page about it from its own policy.
-    pub fn is_paged(&self) -> bool {
-        self.urgency == Some(Urgency::Page) || self.shared_page.is_some() || self.has_step_page
+    pub const fn is_paged(&self) -> bool {
+        !matches!(self.page, Page::NotDue | Page::Notice)
     }
 
     pub(super) fn is_over(&self, now: Mono) -> bool {
@@ -169,12 +168,7 @@ impl Outage {
         if self.recovers() != (state == State::Working) {
             let (was_short, was_start) =
                 (self.state_since.since(self.fault_since) < PAUSE, self.diagnosis.depth() == 0);
-            if self.recovers()
-                && (was_short || was_start)
-                && !self.flaps()
-                && self.urgency.is_none()
-                && !self.is_paged()
-            {
+            if self.recovers() && (was_short || was_start) && !self.flaps() && self.page == Page::NotDue {
                 self.fault_since = now;
                 self.since = if was_short && was_start { now } else { self.since };
             }
@@ -197,6 +191,14 @@ impl Outage {
             && now.since(self.since) >= patience
             && self.has_lost_enough
             && (self.flaps() || self.in_state(now) >= PAUSE)
+    }
+
+    /// Whether another process of its pod fails for another cause, with a long time in between that no leader has seen.
+    pub(super) fn has_ended_unseen(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) -> bool {
+        let pod = &case.symptoms.pod;
+        self.last_seen_run.take_if(|(uid, restarts)| (&*uid, *restarts) == (&pod.uid, pod.restarts));
+        let is_explained = diagnosis.depth() > 0 && diagnosis.cause != Cause::Unknown && !diagnosis.is_guess;
+        self.last_seen_run.take_if(|_| is_explained).is_some() && diagnosis.cause != self.diagnosis.cause
     }
 
     pub(super) fn note_failure(&mut self, case: &Case<'_>, diagnosis: Diagnosis) {
@@ -253,7 +255,7 @@ impl Outage {
         self.gets_requests = case.policy.role == Role::FullNode && is_in_services;
         let is_silent = case.symptoms.silent_since.is_some() || pod.terminating || !pod.ready;
         self.silent_on = pod.node.clone().filter(|_| is_silent);
-        if self.urgency.is_none() {
+        if !matches!(self.page, Page::Notice | Page::Own) {
             self.pod.clone_from(&pod.name);
         }
     }
@@ -268,18 +270,14 @@ impl Outage {
     }
 
     fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
-        let (work, policy, facts, now) = (&case.symptoms.work, case.policy, &case.target.facts, case.now.mono);
-        self.is_unreliable = work.is_unreliable() || (self.is_unreliable && self.is_paged());
+        let (verdict, policy, facts, now) =
+            (&case.symptoms.verdict, case.policy, &case.target.facts, case.now.mono);
+        self.is_unreliable = verdict.is_unreliable() || (self.is_unreliable && self.is_paged());
         // Without a reference, a stall shows only after a minute, and each would else count as a pause.
-        if let Some(episode) = work.episode().filter(|episode| {
-            episode.worst.loss == crate::work::Loss::Blocks && !episode.worst.is_proven && !self.is_paged()
-        }) {
-            self.since = self.since.min(episode.since);
+        if let Some(stall) = verdict.of(Loss::Blocks).filter(|stall| !stall.is_proven && !self.is_paged()) {
+            self.since = self.since.min(stall.since);
         }
-        self.has_lost_enough = case.symptoms.pod.terminating
-            || (work.is_losing(now)
-                && work.loses_more_than_noise(now)
-                && work.lost_since(self.since, now) + PAUSE >= patience(Role::Validator));
+        self.has_lost_enough = case.symptoms.pod.terminating || verdict.is_worth_a_page;
         // The minute lets the log be read, which may name the cause.
         if let Some(first) = find_crash_loop(case)
             .filter(|first| now.since(*first) >= MINUTE || (diagnosis.lasting && self.quote.is_some()))
@@ -290,14 +288,10 @@ impl Outage {
                 || now.since(first) >= REPAIR_DUE_WITHIN;
             self.crashes_in_vain = facts.dependency.is_none()
                 && !policy.escalation.may_end_crashes(!is_ruled_out || !facts.triggers.is_empty());
-            if work.lost_since(first, now) + PAUSE < now.since(first) {
+            if first.after(case.symptoms.history.sum_downtime(first, now)).plus(PAUSE) < now {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }
-        } else if self.repetition.is_none()
-            && work.loses_more_than_noise(now)
-            && work.lost_since(self.since, now) + PAUSE <= work.lost_in_repeated_failures(now)
-            && work.lost_in_repeated_failures(now) >= LONGEST_PATIENCE
-        {
+        } else if self.repetition.is_none() && verdict.keeps_relapsing {
             self.repetition = Some((facts.uid.clone(), Repetition::Failures));
         }
     }

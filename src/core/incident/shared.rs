@@ -95,11 +95,13 @@ impl Outages {
         let new = outages().find(|outage| outage.fails() && !outage.is_paged());
         let is_same =
             |other: &&Outage| new.is_none_or(|new| new.incident == other.incident || new.group() == other.group());
-        outages().filter(is_same).find_map(|outage| outage.shared_page.clone()).unwrap_or_else(|| {
-            new.filter(|_| self.shared_pages.contains_key(POLICY_PAGE))
-                .map_or(POLICY_PAGE, |new| &new.incident)
-                .to_owned()
-        })
+        outages().filter(is_same).find_map(|outage| outage.page.shared_key().map(str::to_owned)).unwrap_or_else(
+            || {
+                new.filter(|_| self.shared_pages.contains_key(POLICY_PAGE))
+                    .map_or(POLICY_PAGE, |new| &new.incident)
+                    .to_owned()
+            },
+        )
     }
 
     fn extent(&self, snapshot: &PolicySnapshot, working: usize, now: Mono) -> Option<Extent> {

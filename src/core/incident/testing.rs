@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mainstay_resources::Family;
 use serde_json::{Value as Json, json};
 
-use super::{Handling, Outage, Outages, Urgency};
+use super::{Handling, Outage, Outages, Page};
 use crate::{
     cause::{Diagnosis, PodKind},
     fleet::{Fleet, TargetKey, Touched, testing},
@@ -177,7 +177,7 @@ impl Bench {
 
     /// The active pages, about single replicas and about the policy.
     pub fn count_pages(&self) -> usize {
-        let own = self.outages.all().filter(|(_, outage)| outage.urgency == Some(Urgency::Page));
+        let own = self.outages.all().filter(|(_, outage)| outage.page == Page::Own);
         own.count() + self.outages.shared_pages().len()
     }
 

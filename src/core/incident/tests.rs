@@ -154,7 +154,7 @@ fn lag_that_shrinks_is_a_message_while_another_pod_serves() {
     let catching_up = |second: u64| Behind(5_000 - second / 5);
     let mut bench = Bench::full_nodes(2);
     assert_eq!(bench.run(3_600, catching_up), None);
-    assert_eq!(bench.outage().urgency, Some(Urgency::Message));
+    assert_eq!(bench.outage().page, Page::Notice);
     assert!(bench.run(400, |_| Behind(4_280)).is_some(), "it no longer gains");
     assert!(Bench::full_nodes(1).run(700, catching_up).is_some());
 }
@@ -176,7 +176,7 @@ fn download_in_an_init_container_is_a_message_and_the_node_then_has_its_warm_up(
     bench.pods[0] = bench.new_pod(0);
     bench.pods[0].waiting_reason = "PodInitializing".into();
     assert_eq!(bench.run(3_600, |_| Silent), None);
-    assert_eq!(bench.outage().urgency, Some(Urgency::Message));
+    assert_eq!(bench.outage().page, Page::Notice);
     bench.pods[0].waiting_reason.clear();
     assert_eq!(bench.run(400, |_| Silent), Some(295));
 }
@@ -192,7 +192,11 @@ fn all_targets_down_is_one_page_also_during_a_repair() {
     assert_eq!((bench.count_pages(), shared.extent, shared.cause), (1, Extent::All, Cause::Hung));
     assert!(shared.text.starts_with("Hung (node-0, node-1, node-2): "), "{}", shared.text);
     bench.run(900, |_| Silent);
-    assert_eq!((bench.count_pages(), bench.outage().urgency), (1, None), "the last one keeps that page");
+    assert_eq!(
+        (bench.count_pages(), bench.outage().page.shared_key().is_some()),
+        (1, true),
+        "the last one keeps that page"
+    );
     bench.run_all(100, |_, _| Hung);
     assert_eq!(bench.count_pages(), 2, "the next outage of all is another incident");
     bench.run(90, |_| Well);

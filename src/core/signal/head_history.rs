@@ -4,7 +4,9 @@
 
 use std::collections::VecDeque;
 
-use super::{LastKnown, Mono};
+use mainstay_resources::policy::{StoredHead, StoredLag};
+
+use super::{LastKnown, Mono, Times};
 
 const MINUTE: u64 = 60_000;
 /// The lag is noted once a minute, and compared with that of this long ago. Between two polls it is mostly noise.
@@ -48,7 +50,11 @@ pub struct HeadHistory {
     /// Since when the network has had a block that the node still lacks.
     overtaken_at: Option<Mono>,
     stands: bool,
-    is_far_behind: bool,
+    /// Since when its blocks have been old when it got them.
+    far_behind_since: Option<Mono>,
+    /// The head of `last`.
+    height: u64,
+    resumed_at: Mono,
     /// Whether blocks come at random or on demand.
     pub is_irregular: bool,
 }
@@ -62,27 +68,32 @@ struct Lag {
 impl HeadHistory {
     /// `network`: the head of the others, if that is known now.
     pub fn note(&mut self, head: LastKnown, network: Option<u64>, block_time: u64, now: Mono) {
-        let has_changed = self.last.is_none_or(|last| last.at != head.since);
+        let height = u64::try_from(head.micros / 1_000_000).unwrap_or(0);
+        let has_changed = self.last.is_none() || self.height != height;
         if has_changed {
             (self.overtaken_at, self.stands) = (None, false);
         }
         let Some(network) = network else {
-            if self.last.is_some_and(|last| head.since.since(last.at) > MINUTE) {
+            if has_changed && self.last.is_some_and(|last| head.since.since(last.at.max(self.resumed_at)) > MINUTE)
+            {
                 *self = Self { is_irregular: self.is_irregular, ..Self::default() };
             }
             return;
         };
-        let lag = network.saturating_sub(u64::try_from(head.micros / 1_000_000).unwrap_or(0));
+        let lag = network.saturating_sub(height);
         if has_changed {
             self.note_trend(Lag { blocks: lag, at: head.since }, 2 + POLLED_APART / block_time.max(1));
-            self.is_far_behind = lag.saturating_mul(block_time) > slow_block(block_time);
+            let is_far_behind = lag.saturating_mul(block_time) > slow_block(block_time);
+            // What it has gained on a large lag was no lost work.
+            let since = self.far_behind_since.filter(|_| self.trend != Progress::Gains || self.lags.len() == 1);
+            (self.height, self.far_behind_since) = (height, is_far_behind.then(|| since.unwrap_or(now)));
         }
         self.overtaken_at = (lag > 0).then(|| self.overtaken_at.unwrap_or(now));
         // On a chain with a block every few minutes, the third would come far too late.
         let (blocks, lacks_for) =
             if block_time >= MINUTE || self.is_irregular { (1, MINUTE) } else { (3, POLLED_APART) };
         self.stands = self.last.is_some_and(|last| lag.saturating_sub(last.blocks) >= blocks || self.is_irregular)
-            && head.until.since(head.since) >= DOUBT_AFTER
+            && self.last.is_some_and(|last| head.until.since(last.at) >= DOUBT_AFTER)
             && self.overtaken_at.is_some_and(|at| head.until.since(at) >= lacks_for);
     }
 
@@ -103,7 +114,10 @@ impl HeadHistory {
             self.trend = Progress::Gains;
         // A node that gains too slowly for the span still must not be restarted, so its time begins again.
         } else if !matches!(self.trend, Progress::Loses { .. }) || is_below(self.losing_from) {
-            (self.trend, self.losing_from) = (Progress::Loses { since: lag.at }, lag.blocks);
+            // A lag that has only grown has done so since it was first seen.
+            let has_only_grown = self.trend == Progress::Gains && self.lags.len() <= 2;
+            let since = if has_only_grown { self.lags[0].at } else { lag.at };
+            (self.trend, self.losing_from) = (Progress::Loses { since }, lag.blocks);
         }
     }
 
@@ -118,7 +132,51 @@ impl HeadHistory {
 
     /// Whether its last block was a recent one when it got it; `None` if no other head was known.
     pub fn was_near_the_head(&self) -> Option<bool> {
-        self.last.map(|_| !self.is_far_behind)
+        self.last.map(|_| self.far_behind_since.is_none())
+    }
+
+    pub const fn far_behind_since(&self) -> Option<Mono> {
+        self.far_behind_since
+    }
+
+    /// When it reached this height, if that is its last.
+    pub fn find_arrival_at(&self, height: u64) -> Option<Mono> {
+        self.last.filter(|_| self.height == height).map(|last| last.at)
+    }
+
+    /// `None` while it keeps up.
+    pub fn store(&self, times: Times) -> Option<StoredHead> {
+        let last = self.last.filter(|_| self.trend != Progress::InStep || self.overtaken_at.is_some())?;
+        let store = |lag: &Lag| StoredLag { blocks: lag.blocks.cast_signed(), at: times.store(lag.at) };
+        let loses_since = if let Progress::Loses { since } = self.trend { Some(since) } else { None };
+        Some(StoredHead {
+            height: self.height.cast_signed(),
+            last: store(&last),
+            lags: self.lags.iter().map(store).collect(),
+            loses_from: loses_since.map(|at| store(&Lag { blocks: self.losing_from, at })),
+            overtaken_at: self.overtaken_at.map(|at| times.store(at)),
+            far_behind_since: self.far_behind_since.map(|at| times.store(at)),
+        })
+    }
+
+    pub fn load(stored: &StoredHead, times: Times, now: Mono) -> Self {
+        let load = |lag: &StoredLag| Lag { blocks: lag.blocks.unsigned_abs(), at: times.load(lag.at) };
+        let loses_from = stored.loses_from.as_ref().map(load);
+        Self {
+            lags: stored.lags.iter().map(load).collect(),
+            last: Some(load(&stored.last)),
+            trend: match loses_from {
+                Some(lag) => Progress::Loses { since: lag.at },
+                None if stored.lags.is_empty() => Progress::InStep,
+                None => Progress::Gains,
+            },
+            losing_from: loses_from.map_or(0, |lag| lag.blocks),
+            overtaken_at: stored.overtaken_at.map(|at| times.load(at)),
+            far_behind_since: stored.far_behind_since.map(|at| times.load(at)),
+            height: stored.height.unsigned_abs(),
+            resumed_at: now,
+            ..Self::default()
+        }
     }
 
     /// Whether it has all blocks of a chain whose next one may take long.
@@ -185,7 +243,7 @@ mod tests {
         let with_lag = |lag: fn(u64) -> u64| {
             after_an_hour(1_000, |second| second, |second| Some(second + lag(second))).progress()
         };
-        assert_eq!(with_lag(|second| second), Progress::Loses { since: Mono(26_000) });
+        assert_eq!(with_lag(|second| second), Progress::Loses { since: Mono(13_000) });
         assert_eq!(with_lag(|second| 1_000 + second % 3), Progress::Loses { since: Mono(61_000) });
         assert_eq!(with_lag(|second| second % 3), Progress::InStep);
         assert!(

@@ -1,6 +1,8 @@
 //! Three clocks with a type each: rules use the monotonic clock, the journal shows wall time, budgets and concurrency locks
 //! use the API server's time.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 /// Milliseconds of this process's monotonic clock.
@@ -33,6 +35,21 @@ impl Mono {
     #[must_use]
     pub const fn plus(self, millis: u64) -> Self {
         Self(self.0.saturating_add(millis))
+    }
+
+    /// Zero if `earlier` is later.
+    pub const fn time_since(self, earlier: Self) -> Duration {
+        Duration::from_millis(self.since(earlier))
+    }
+
+    #[must_use]
+    pub fn after(self, time: Duration) -> Self {
+        self.plus(time.as_millis().try_into().unwrap_or(u64::MAX))
+    }
+
+    #[must_use]
+    pub fn before(self, time: Duration) -> Self {
+        Self(self.0.saturating_sub(time.as_millis().try_into().unwrap_or(u64::MAX)))
     }
 }
 
@@ -68,5 +85,28 @@ impl Now {
         let back = i64::try_from(self.mono.since(at)).unwrap_or(i64::MAX);
         let ahead = i64::try_from(at.since(self.mono)).unwrap_or(i64::MAX);
         Wall(self.wall.0.saturating_sub(back).saturating_add(ahead))
+    }
+}
+
+/// Converts instants to and from what a status stores: the milliseconds before it was written, by the API server's clock.
+#[derive(Clone, Copy, Debug)]
+pub struct Times {
+    pub written_at: Mono,
+}
+
+impl Times {
+    /// For a status that was written at this time. One of a wrong clock counts as written just now.
+    pub fn of(written_at: Server, now: Now) -> Self {
+        // Times before this process's clock began would all be the same.
+        let age = now.server.since(written_at).min(now.mono.0 / 2);
+        Self { written_at: Mono(now.mono.0 - age) }
+    }
+
+    pub fn store(self, at: Mono) -> i64 {
+        self.written_at.since(at).cast_signed()
+    }
+
+    pub fn load(self, before: i64) -> Mono {
+        Mono(self.written_at.0.saturating_sub(before.max(0).unsigned_abs()))
     }
 }

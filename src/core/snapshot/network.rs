@@ -21,6 +21,8 @@ pub struct NetworkSnapshot {
     pub head: Option<ReferenceHead>,
     /// Since when it has stalled.
     pub stalled_since: Option<Mono>,
+    /// Whether its head has stood for several blocks.
+    pub is_pausing: bool,
     /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
     pub lacks_peers: bool,
     pub own_halt: Option<OwnHalt>,

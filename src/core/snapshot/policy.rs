@@ -51,8 +51,8 @@ pub struct TargetSnapshot {
     pub owes_attestation: bool,
     /// Since when the network has had a block that it lacks.
     pub overtaken_at: Option<Mono>,
-    /// What its present fault has cost (milliseconds).
-    pub lost_time: u64,
+    /// What its present fault has cost.
+    pub lost_time: std::time::Duration,
     pub is_stopped_sequencer: bool,
     pub peers: Option<u64>,
     /// In millionths.

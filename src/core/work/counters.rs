@@ -1,5 +1,7 @@
 //! A validator or a signer works while its counters rise. Times are milliseconds.
 
+use mainstay_resources::policy::StoredCounter;
+
 use crate::{
     policy::WorkMetrics,
     signal::{CounterReading, Mono},
@@ -75,6 +77,26 @@ impl Counters {
                 counter.add_pending_time(head);
             }
         }
+    }
+
+    /// Empty unless one has stood for more than a pause.
+    pub fn store(&self) -> Vec<StoredCounter> {
+        let store = |counter: &Counter| StoredCounter {
+            count: counter.last.count.filter(|_| counter.is_due).map(u64::cast_signed),
+            pause: counter.pause.cast_signed(),
+        };
+        self.all.iter().filter(|_| self.find_pause() >= Some(super::PAUSE / 2)).map(store).collect()
+    }
+
+    /// A pause goes on if the first reading has the same count.
+    pub fn load(stored: &[StoredCounter], now: Mono) -> Self {
+        let load = |stored: &StoredCounter| Counter {
+            last: CounterReading { count: stored.count.map(i64::unsigned_abs), ..CounterReading::default() },
+            is_due: stored.count.is_some(),
+            pause: stored.pause.unsigned_abs(),
+            ..Counter::default()
+        };
+        Self { all: stored.iter().map(load).collect(), read_at: now, started_at: Some(Mono(0)) }
     }
 
     fn list_due(&self) -> impl Iterator<Item = &Counter> {

@@ -1,11 +1,14 @@
-//! PURE. Whether a pod does the work of its role: one file for each role, and one record of what was lost.
+//! PURE. Whether a pod does the work of its role: one file for each role, the history of what was lost, and its judge.
 
+mod ages;
 mod counters;
 mod expected_duties;
+mod history;
+mod judge;
 mod node;
 pub mod optimism;
 mod oracle;
-mod record;
+
 mod relay_lag;
 mod relayer;
 mod sequencer;
@@ -14,10 +17,12 @@ mod signer;
 mod tests;
 mod validator;
 
+pub use ages::ResumedAges;
 pub use counters::{Circumstances, Counters};
 pub use expected_duties::ExpectedDuties;
+pub use history::{History, LONGEST_GAP, Loss, Proof, REMEMBERED_FOR, REPEATED, Span};
+pub use judge::{CONFIRMED_AFTER, Fault, Limits, Verdict, judge};
 pub use node::Observed;
-pub use record::{Downtime, Episode, Loss, PAUSE, RECOVERY, REPEATED, WorkRecord};
 pub use sequencer::Sequencing;
 pub use validator::ValidatorWork;
 
@@ -27,6 +32,11 @@ use crate::{
     signal::{LatestValues, Mono, Poll},
 };
 use mainstay_resources::{policy::Role, reported::Cause};
+
+/// An unreliable pod has recovered after this long (milliseconds) without a loss.
+pub const RECOVERY: u64 = 120_000;
+/// A shorter failure (milliseconds) is a pause.
+pub const PAUSE: u64 = 30_000;
 
 /// Finds a network by its name.
 pub type Networks<'a> = &'a dyn Fn(&str) -> Option<(&'a NetworkPlan, &'a Chain)>;
@@ -95,7 +105,7 @@ impl RoleWork {
     }
 
     /// What the pod loses now.
-    pub fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
+    pub fn find_lost_work(&self, observed: &Observed<'_>) -> Option<Span> {
         match self {
             Self::Node if observed.sequencing.is_sequencer() => {
                 observed.failed_poll.or_else(|| sequencer::find_missing_blocks(observed))
@@ -104,9 +114,9 @@ impl RoleWork {
                 .failed_poll
                 .or_else(|| observed.find_old_head())
                 .or_else(|| observed.find_unconfirmed_stall()),
-            Self::Signer(counted) => signer::find_downtime(observed).or(counted.miss),
+            Self::Signer(counted) => signer::find_lost_work(observed).or(counted.miss),
             Self::Sequencer => sequencer::find_missing_blocks(observed),
-            Self::Validator(validator) => validator.find_downtime(observed),
+            Self::Validator(validator) => validator.find_lost_work(observed),
             Self::Relayer(_) | Self::Oracle(_) => observed.failed_poll,
         }
     }

@@ -1,6 +1,6 @@
 //! A full node or a sentry works while it answers, with a recent block.
 
-use super::{Downtime, Loss};
+use super::{Loss, Proof, Span};
 use crate::signal::{LastKnown, LatestValues, Mono, Progress, Signal};
 
 /// What the polls of a pod show at one instant.
@@ -8,7 +8,7 @@ use crate::signal::{LastKnown, LatestValues, Mono, Progress, Signal};
 pub struct Observed<'a> {
     pub values: &'a LatestValues,
     /// Its newest poll, if that has failed.
-    pub failed_poll: Option<Downtime>,
+    pub failed_poll: Option<Span>,
     /// False during a sync, and if the policy has rules of its own for the head.
     pub judges_head: bool,
     /// Since when its blocks have been old, if no other head shows whose fault that is.
@@ -25,22 +25,21 @@ impl Observed<'_> {
     }
 
     /// Its clients lack new blocks whether it has stalled or the chain has halted.
-    pub(super) fn find_unconfirmed_stall(&self) -> Option<Downtime> {
+    pub(super) fn find_unconfirmed_stall(&self) -> Option<Span> {
         let since = self.unconfirmed_since?;
         let head = Self { judges_head: true, ..*self }.find_head()?;
         let from = since.min(head.since);
-        let downtime =
-            Downtime { is_proven: false, from, observed_at: head.until, ..Downtime::at(Loss::Blocks, self.now) };
-        (self.now.since(from) >= crate::signal::slow_block(self.block_time)).then_some(downtime)
+        let span = Span { from, observed_at: head.until, ..Span::at(Loss::Blocks, Proof::Unproven, self.now) };
+        (self.now.since(from) >= crate::signal::slow_block(self.block_time)).then_some(span)
     }
 
-    pub(super) fn find_old_head(&self) -> Option<Downtime> {
+    pub(super) fn find_old_head(&self) -> Option<Span> {
         let heads = &self.values.heads;
         let (loss, from) = match heads.progress() {
             Progress::Stands { since } => (Loss::Blocks, since),
-            Progress::Loses { .. } if heads.was_near_the_head() == Some(false) => (Loss::Lag, self.now),
+            Progress::Loses { .. } => (Loss::Lag, heads.far_behind_since()?),
             _ => return None,
         };
-        Some(Downtime { from, observed_at: self.find_head()?.until, ..Downtime::at(loss, self.now) })
+        Some(Span { from, observed_at: self.find_head()?.until, ..Span::at(loss, Proof::Proven, self.now) })
     }
 }

@@ -1,6 +1,6 @@
 //! A sequencer works while it makes blocks.
 
-use super::{Downtime, Loss, Observed, validator::judge_by_polls};
+use super::{Loss, Observed, Proof, Span, validator::judge_by_polls};
 use crate::signal::{Poll, Progress, slow_block};
 
 /// op-conductor has moved the work to another sequencer by then (milliseconds).
@@ -45,12 +45,14 @@ impl Sequencing {
 }
 
 /// No node is ahead of a sequencer that has stopped.
-pub(super) fn find_missing_blocks(observed: &Observed<'_>) -> Option<Downtime> {
+pub(super) fn find_missing_blocks(observed: &Observed<'_>) -> Option<Span> {
     judge_by_polls(observed).or_else(|| {
         let head = observed.find_head().filter(|_| observed.values.heads.progress() != Progress::Gains)?;
-        let downtime =
-            Downtime { from: head.since, observed_at: head.until, ..Downtime::at(Loss::Blocks, observed.now) };
-        (head.until.since(head.since) >= observed.sequencing.longest_pause(observed.block_time))
-            .then_some(downtime)
+        let span = Span {
+            from: head.since,
+            observed_at: head.until,
+            ..Span::at(Loss::Blocks, Proof::Proven, observed.now)
+        };
+        (head.until.since(head.since) >= observed.sequencing.longest_pause(observed.block_time)).then_some(span)
     })
 }

@@ -1,6 +1,8 @@
+use std::time::Duration;
+
 use super::*;
 
-/// The seconds at which a node became unreliable, its rule fired, and it had recovered.
+/// The seconds at which a node became unreliable, called for a step, and had recovered.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Course {
     unreliable: Vec<u64>,
@@ -8,24 +10,35 @@ struct Course {
     recovered: Option<u64>,
 }
 
-/// Polls every five seconds, under a rule that allows three minutes.
-fn poll(seconds: u64, kind: Downtime, mut fails: impl FnMut(u64) -> bool) -> Course {
-    let (mut record, mut course) = (WorkRecord::default(), Course::default());
+const LIMITS: Limits =
+    Limits { wait: Some(Duration::from_secs(180)), recovery: Duration::from_secs(15), ..Limits::WITHOUT_RULE };
+const SILENCE: (Loss, Proof) = (Loss::Answers, Proof::Proven);
+
+const fn at(second: u64) -> Mono {
+    Mono(86_400_000 + second * 1000)
+}
+
+/// Notes a poll, which stands for five seconds.
+fn note(history: &mut History, (loss, proof): (Loss, Proof), has_failed: bool, second: u64) -> Verdict {
+    if has_failed {
+        history.note(Span { until: at(second + 5), ..Span::at(loss, proof, at(second)) });
+    } else {
+        history.note_work(loss, at(second));
+    }
+    judge(history, |_| LIMITS, at(second))
+}
+
+fn poll(seconds: u64, kind: (Loss, Proof), mut fails: impl FnMut(u64) -> bool) -> Course {
+    let (mut history, mut course, mut was_unreliable) = (History::default(), Course::default(), false);
     for second in (0..seconds).step_by(5) {
-        let (now, was_unreliable) = (Mono(86_400_000 + second * 1000), record.is_unreliable());
-        record.note(
-            fails(second).then_some(Downtime { from: now, to: now.plus(5_000), observed_at: now, ..kind }),
-            now,
-        );
-        record.settle(Some(180_000), 15_000, now);
-        course.unreliable.extend((record.is_unreliable() && !was_unreliable).then_some(second));
-        course.fired = course.fired.or(record.episode().filter(|episode| episode.fires).map(|_| second));
-        course.recovered = record.episode().is_none().then(|| course.recovered.unwrap_or(second));
+        let verdict = note(&mut history, kind, fails(second), second);
+        course.unreliable.extend((verdict.is_unreliable() && !was_unreliable).then_some(second));
+        course.fired = course.fired.or(verdict.faults.iter().any(|fault| fault.needs_step).then_some(second));
+        course.recovered = verdict.faults.is_empty().then(|| course.recovered.unwrap_or(second));
+        was_unreliable = verdict.is_unreliable();
     }
     course
 }
-
-const SILENCE: Downtime = Downtime::at(Loss::Answers, Mono(0));
 
 /// Fails this percentage of the polls.
 fn by_chance(seed: u64, percent: u64) -> impl FnMut(u64) -> bool {
@@ -45,7 +58,7 @@ fn single_failure_fires_after_its_time_and_is_over_soon_after_its_end() {
 #[test]
 fn repeated_failures_add_up_and_need_two_good_minutes() {
     let course = poll(900, SILENCE, |second| second < 600 && second % 70 < 40);
-    assert_eq!(course, Course { unreliable: vec![80], fired: Some(300), recovered: Some(715) });
+    assert_eq!(course, Course { unreliable: vec![85], fired: Some(300), recovered: Some(715) });
 }
 
 #[test]
@@ -56,49 +69,57 @@ fn unreliable_node_needs_two_good_minutes_also_after_a_long_failure() {
 
 #[test]
 fn node_that_fails_nearly_all_polls_needs_two_good_minutes() {
-    assert_eq!(poll(600, SILENCE, |second| second < 300 && second != 10).recovered, Some(415));
+    assert_eq!(poll(600, SILENCE, |second| second < 300 && second != 100).recovered, Some(415));
 }
 
 #[test]
-fn stray_polls_do_not_bring_back_repeated_stalls_and_a_hang_does() {
-    let find_last_loss_and_recovery = |interval: u16, fails_poll: &dyn Fn(u64) -> bool| {
-        let (mut record, mut losing, mut unreliable) = (WorkRecord::default(), 0, 0);
-        for second in (0..1_200).step_by(interval.into()) {
-            let now = Mono(86_400_000 + second * 1000);
-            let stall = (second < 800 && second % 100 >= 40).then_some(Loss::Blocks);
-            let loss = stall.or(fails_poll(second).then_some(Loss::Answers));
-            let to = now.plus(u64::from(interval) * 1000);
-            record.note(loss.map(|loss| Downtime { to, ..Downtime::at(loss, now) }), now);
-            record.settle(Some(180_000), 15_000, now);
-            if record.is_unreliable() {
-                (losing, unreliable) = (if record.is_losing(now) { second } else { losing }, second);
-            }
-        }
-        (losing, unreliable)
+fn stray_polls_do_not_postpone_the_recovery_from_repeated_stalls() {
+    let find_recovery = |fails_poll: &dyn Fn(u64) -> bool| {
+        let mut history = History::default();
+        let is_unreliable = |second: &u64| {
+            note(&mut history, (Loss::Blocks, Proof::Proven), *second < 800 && second % 100 >= 40, *second);
+            note(&mut history, SILENCE, fails_poll(*second), *second).is_unreliable()
+        };
+        (0..1_200).step_by(5).filter(is_unreliable).max()
     };
-    let undisturbed = find_last_loss_and_recovery(5, &|_| false);
+    assert_eq!(find_recovery(&|_| false), Some(910));
     for first in (810..930).step_by(5) {
-        assert_eq!(find_last_loss_and_recovery(5, &|at| at == first || at == first + 20), undisturbed, "{first}");
+        assert_eq!(find_recovery(&|at| at == first || at == first + 20), Some(910), "{first}");
     }
-    assert_eq!(find_last_loss_and_recovery(5, &|at| (880..940).contains(&at)), (965, 1_050));
-    for interval in [15, 30] {
-        let undisturbed = find_last_loss_and_recovery(interval, &|_| false);
-        assert_eq!(find_last_loss_and_recovery(interval, &|at| at == 840), undisturbed, "{interval}");
-        assert!(find_last_loss_and_recovery(interval, &|at| (840..900).contains(&at)) > undisturbed, "{interval}");
-    }
+}
+
+#[test]
+fn time_without_observations_is_neither_failure_nor_work() {
+    let mut history = History::default();
+    (0..100).step_by(5).for_each(|second| drop(note(&mut history, SILENCE, true, second)));
+    history.note_gap(Loss::Answers, at(100));
+    history.note_gap(Loss::Answers, at(700));
+    assert!(judge(&history, |_| LIMITS, at(700)).of(Loss::Answers).is_some_and(|fault| !fault.needs_step));
+    let due = (700..900).step_by(5).find(|second| note(&mut history, SILENCE, true, *second).faults[0].needs_step);
+    assert_eq!(due, Some(780));
+}
+
+#[test]
+fn stored_failure_calls_for_a_step_only_after_new_observations() {
+    let mut history = History::default();
+    (0..300).step_by(5).for_each(|second| drop(note(&mut history, SILENCE, true, second)));
+    history.note_gap(Loss::Answers, at(300));
+    history.resumed_at = at(305);
+    let due = (305..400).step_by(5).find(|second| note(&mut history, SILENCE, true, *second).faults[0].needs_step);
+    assert_eq!(due, Some(320));
 }
 
 #[test]
 fn failures_that_may_not_be_its_own_never_fire() {
-    let course = poll(3_600, Downtime { is_proven: false, ..SILENCE }, |second| second % 70 < 40);
-    assert_eq!((course.unreliable, course.fired), (vec![80], None));
+    let course = poll(3_600, (Loss::Answers, Proof::Unproven), |second| second % 70 < 40);
+    assert_eq!((course.unreliable, course.fired), (vec![85], None));
 }
 
 #[test]
 fn two_pauses_in_its_signatures_do_not_fire_and_three_do() {
     let fires = |pauses: u64| {
         let misses = |second| second / 150 < pauses && second % 150 < 120;
-        poll(900, Downtime::at(Loss::Signatures, Mono(0)), misses).fired.is_some()
+        poll(900, (Loss::Signatures, Proof::Proven), misses).fired.is_some()
     };
     assert_eq!([2, 3].map(fires), [false, true]);
 }

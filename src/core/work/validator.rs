@@ -2,14 +2,14 @@
 
 use mainstay_resources::reported::Cause;
 
-use super::{Downtime, MissingWork, Observed};
+use super::{MissingWork, Observed, Span};
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub struct ValidatorWork {
     /// Whether the chain or its counters show each of its signatures. Its answers then say nothing about its work.
     pub is_seen_on_chain: bool,
     /// What the newest commit or vote shows it to have missed alone.
-    pub miss: Option<Downtime>,
+    pub miss: Option<Span>,
     /// What is wrong with its signatures, and is no reason for a restart.
     pub doubt: Option<MissingWork>,
     /// Whether it replaces a client that had stopped attesting, and has not attested either.
@@ -17,7 +17,7 @@ pub struct ValidatorWork {
 }
 
 impl ValidatorWork {
-    pub(super) fn find_downtime(&self, observed: &Observed<'_>) -> Option<Downtime> {
+    pub(super) fn find_lost_work(&self, observed: &Observed<'_>) -> Option<Span> {
         if self.is_seen_on_chain { self.miss } else { judge_by_polls(observed) }
     }
 
@@ -28,7 +28,6 @@ impl ValidatorWork {
     }
 }
 
-/// A validator that answers only now and then may sign all the same.
-pub(super) fn judge_by_polls(observed: &Observed<'_>) -> Option<Downtime> {
-    observed.failed_poll.map(|poll| Downtime { is_proven: false, ..poll }).or_else(|| observed.find_old_head())
+pub(super) fn judge_by_polls(observed: &Observed<'_>) -> Option<Span> {
+    observed.failed_poll.or_else(|| observed.find_old_head())
 }

@@ -1,4 +1,4 @@
-//! The operator process of a drill, and the faults between it and the cluster.
+//! The operator processes of a drill, and the faults between them and the cluster.
 
 use std::{
     collections::BTreeMap,
@@ -22,7 +22,9 @@ const BACK_OFF: Duration = Duration::from_secs(10);
 
 #[derive(Default)]
 pub(super) struct ControlPlane {
-    operator: Option<Replica>,
+    /// The oldest first, which leads.
+    operators: Vec<Replica>,
+    wanted: usize,
     started: u32,
     starts_at: Option<Instant>,
     network: Arc<Mutex<Network>>,
@@ -75,6 +77,10 @@ impl Network {
 }
 
 impl ControlPlane {
+    pub fn new(has_follower: bool) -> Self {
+        Self { wanted: 1 + usize::from(has_follower), ..Self::default() }
+    }
+
     /// Applies these faults, and keeps an operator running unless one of them is that it does not.
     pub fn apply(&mut self, cluster: &VirtualCluster, faults: &[ActiveFault<'_>]) -> Result<(), RunError> {
         let (mut to_api_server, mut to_pods, mut is_down) = (None, None, false);
@@ -93,15 +99,19 @@ impl ControlPlane {
             let network = &mut *lock(&self.network);
             (network.to_api_server, network.to_pods) = (to_api_server, to_pods);
         }
-        if self.operator.take_if(|operator| is_down || operator.has_ended()).is_some() && !is_down {
+        if is_down && self.operators.len() == self.wanted {
+            drop(self.operators.remove(0));
+        }
+        if self.operators.extract_if(.., |operator| operator.has_ended()).count() > 0 && !is_down {
             self.starts_at = Some(Instant::now() + BACK_OFF);
         }
-        if self.operator.is_none() && !is_down && self.starts_at.is_none_or(|at| Instant::now() >= at) {
+        if self.operators.len() < self.wanted && !is_down && self.starts_at.is_none_or(|at| Instant::now() >= at) {
             let operator = cluster.start_operator(&format!("mainstay-{}", self.started))?;
             let network = Arc::clone(&self.network);
             operator.stop_recording();
             operator.intercept(move |request| lock(&network).intercept(request));
-            (self.operator, self.started) = (Some(operator), self.started + 1);
+            self.operators.push(operator);
+            self.started += 1;
         }
         Ok(())
     }
@@ -112,8 +122,8 @@ impl ControlPlane {
         lock(&self.network).kill = Some((write.saturating_sub(1), how));
     }
 
-    pub const fn operator(&self) -> Option<&Replica> {
-        self.operator.as_ref()
+    pub fn operator(&self) -> Option<&Replica> {
+        self.operators.first()
     }
 
     pub fn take_fatal_request(&self) -> Option<String> {

@@ -40,6 +40,8 @@ pub struct Drill {
     pub(super) has_default_rights: bool,
     #[serde(skip)]
     pub(super) is_compared: bool,
+    #[serde(skip)]
+    pub(super) has_follower: bool,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -235,6 +237,12 @@ impl Drill {
     #[must_use]
     pub fn with_comparison(&self) -> Self {
         Self { is_compared: true, ..self.clone() }
+    }
+
+    /// Mainstay runs as two processes, as with the chart. `operatorDown` then ends only the leader.
+    #[must_use]
+    pub fn with_follower(&self) -> Self {
+        Self { has_follower: true, ..self.clone() }
     }
 
     /// The pods and references that an event happens to.

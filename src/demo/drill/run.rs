@@ -158,7 +158,7 @@ impl<'a> Run<'a> {
         manifests::cluster(drill, zero).into_iter().try_for_each(|object| cluster.create(object))?;
         let fleet = Fleet::new(drill, ZERO, moment(drill, &cluster, 0));
         let referee = Referee::new(drill, ZERO, fleet.nodes.len());
-        let (control_plane, scaled_down) = (ControlPlane::default(), BTreeSet::new());
+        let (control_plane, scaled_down) = (ControlPlane::new(drill.has_follower), BTreeSet::new());
         Ok(Self {
             drill,
             began,

@@ -99,10 +99,22 @@ pub struct NamedSink {
     pub can_wait: Option<bool>,
     /// Whether its alerts quote the pod's log.
     pub logs: bool,
+    pub messages: Messages,
     /// Interval between reminders of an active alert; `None`: that of its kind.
     pub reminders: Option<Duration>,
     /// The HTTP proxy through which it is reached.
     pub proxy: Option<Url>,
+}
+
+/// What a sink gets about the steps of an incident.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Messages {
+    /// A message at the start and at the end of each step.
+    #[default]
+    PerStep,
+    /// One message when an incident has ended without a page.
+    PerIncident,
 }
 
 /// How urgent a notice is. The end of an alert has the severity of the alert.

@@ -7,7 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    Access, Endpoint, NamedSink, Severity, Sink, Telegram,
+    Access, Endpoint, Messages, NamedSink, Severity, Sink, Telegram,
     file::{Problem, absolute, access, address, checked, duration, named, problem, typed},
 };
 
@@ -35,6 +35,7 @@ struct RawSink {
     pagerduty: Option<Value>,
     can_wait: Option<bool>,
     logs: Option<bool>,
+    messages: Option<Messages>,
 }
 
 #[derive(Deserialize)]
@@ -131,6 +132,7 @@ fn sink(name: &str, value: Value) -> Result<NamedSink, Problem> {
         namespaces: raw.namespaces,
         can_wait: raw.can_wait,
         logs: raw.logs.unwrap_or_default(),
+        messages: raw.messages.unwrap_or_default(),
         min_severity,
         reminders,
         proxy,

@@ -1,8 +1,9 @@
-//! The leader stores which alerts are active, so that each gets its end: from the next leader, or before an uninstall.
+//! The leader stores which alerts are active, so that the next leader sends none again, and each gets its end.
 
 use std::{sync::Arc, time::Duration};
 
-use tokio::time::sleep;
+use mainstay_core::cause::Cause;
+use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, report, uninstall};
@@ -16,27 +17,35 @@ const EVERY: Duration = Duration::from_secs(5);
 /// The interval after a failure. A chart of an earlier release has no such `ConfigMap`.
 const RETRY: Duration = Duration::from_secs(30);
 
-/// Key and sinks of each alert. A changed text is not worth a write.
-type Outline = Vec<(String, Vec<String>)>;
+/// So long the list waits for the sinks to accept a new alert, so that one write says both.
+const ACCEPTED_WITHIN: Duration = Duration::from_secs(1);
+
+/// What decides whether a sink gets an alert again. A changed text is not worth a write.
+type Outline = Vec<(String, [Vec<String>; 2], Option<Cause>, bool)>;
 
 /// Runs until `stop`.
 pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
     let list = AlertList::new(&ctx.clients.actuator, &ctx.installation.namespace, &ctx.installation.lease());
     let (mut stored, mut uninstalling) = (None, false);
+    ctx.notifier.expect_inheritance();
     loop {
         let mut pause = EVERY;
-        if !ctx.leads() {
+        if !ctx.leads() || ctx.notifier.awaits_inheritance() {
             stored = None;
+        }
+        if !ctx.leads() {
+            ctx.notifier.expect_inheritance();
         } else if ctx.stores.waiting().is_none()
             && let Err(error) = update(&ctx, &list, &mut stored, &mut uninstalling).await
         {
             tracing::warn!("{error}");
+            ctx.notifier.inherit(Vec::new());
             pause = RETRY;
         }
         tokio::select! {
             biased;
             () = stop.cancelled() => return,
-            () = ctx.notifier.alert_begun() => {}
+            () = ctx.notifier.alerts_changed() => {}
             () = sleep(pause) => {}
         }
     }
@@ -65,6 +74,9 @@ async fn update(
     let now = ctx.now();
     *uninstalling = uninstall::is_under_way(listed.uninstalled_at, now.server);
     ctx.notifier.set_uninstalling(*uninstalling, report::timestamp(now.wall));
+    if Some(outline(&ctx.notifier.active())) != *stored {
+        let _ = timeout(ACCEPTED_WITHIN, ctx.notifier.idle()).await;
+    }
     let active = ctx.notifier.active();
     let next = Some(outline(&active));
     if next != *stored && ctx.leads() {
@@ -75,7 +87,10 @@ async fn update(
 }
 
 fn outline(alerts: &[StoredAlert]) -> Outline {
-    alerts.iter().map(|alert| (alert.notice.dedupe_key.clone(), alert.sinks.clone())).collect()
+    let outline = |StoredAlert { sinks, pending, notice, .. }: &StoredAlert| {
+        (notice.dedupe_key.clone(), [sinks.clone(), pending.clone()], notice.cause, notice.can_wait)
+    };
+    alerts.iter().map(outline).collect()
 }
 
 /// The reconciler of an object that is gone ends its alerts.

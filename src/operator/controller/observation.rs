@@ -204,13 +204,16 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
             let halt = ConditionType::ChainStalled
                 .find_true(&status.conditions)
                 .filter(|halt| halt.observed_generation == network.metadata.generation);
-            if let Some((halt, head)) = halt.zip(status.reference_head.as_ref()) {
-                let since = head.risen_at.as_ref().unwrap_or(&halt.last_transition_time);
-                fleet.resume_halt(
-                    &network.name_any(),
-                    head.height.unsigned_abs(),
-                    ctx.now().mono_of(Wall(since.0.as_millisecond())),
-                );
+            let head = status
+                .reference_head
+                .as_ref()
+                .filter(|_| status.observed_generation == network.metadata.generation);
+            let since =
+                head.and_then(|head| head.risen_at.as_ref()).or(halt.map(|halt| &halt.last_transition_time));
+            if let Some((head, since)) = head.zip(since) {
+                // A stored time has lost its fraction of a second.
+                let since = ctx.now().mono_of(Wall(since.0.as_millisecond() + 1_000));
+                fleet.resume_head(&network.name_any(), (head.height.unsigned_abs(), since), halt.is_some());
             }
         }
         (wanted, fleet.evaluated(), fleet.take_urgent_policies())

@@ -59,6 +59,11 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         return Some(TICK);
     }
     let object = ctx.reports.complete_policy(&key, object);
+    // The first reconcile of a process may come before its sync has seen the status.
+    ctx.fleet().resume_policy(&key, &object.status.clone().unwrap_or_default(), now);
+    if ctx.fleet().find_end_of_resumption(&key, now.mono).is_some() {
+        return Some(SOON / 2);
+    }
     let Some(mut snapshot) = ctx.snapshot(&key, now) else {
         report::not_evaluated(&ctx, &object, now);
         return Some(TICK);

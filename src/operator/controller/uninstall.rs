@@ -105,6 +105,7 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         starts_at: timestamp(since),
     };

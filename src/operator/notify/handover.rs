@@ -11,7 +11,7 @@ use std::{
     time::Duration,
 };
 
-use jiff::Timestamp;
+use jiff::{SignedDuration, Timestamp};
 use mainstay_core::signal::text::first_bytes;
 use serde::{Deserialize, Serialize};
 use tokio::{
@@ -19,11 +19,15 @@ use tokio::{
     time::Instant,
 };
 
-use super::{Alert, Delivery, Notice, Notifier, outbox::GIVE_UP_AFTER};
+use super::{ActiveAlert, Alert, Delivery, Notice, Notifier, outbox::GIVE_UP_AFTER};
 
 /// An inherited alert ends if its owner does not report it within this time. A new leader needs minutes to observe again
 /// what the former one knew.
 pub(super) const CONFIRMED_WITHIN: Duration = Duration::from_secs(600);
+/// If the alerts of the former leader cannot be read within this time, they are sent again.
+const INHERITED_WITHIN: Duration = Duration::from_secs(10);
+/// Two leaders may differ by so much about the start of one problem.
+const SAME_START: SignedDuration = SignedDuration::from_secs(60);
 /// How long Alertmanager shows a page that no process will repeat.
 const LASTS_FOR: Duration = Duration::from_secs(7 * 24 * 3_600);
 /// How much of a text is stored (bytes). It is needed only for the notice of the end.
@@ -34,6 +38,9 @@ const STORED_TEXT: usize = 256;
 pub struct StoredAlert {
     pub owner: String,
     pub sinks: Vec<String>,
+    /// Those of them that have not accepted it yet.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pending: Vec<String>,
     pub notice: Notice,
 }
 
@@ -43,8 +50,11 @@ type Inherited = BTreeMap<String, (StoredAlert, Instant)>;
 pub(super) struct Handover {
     /// Alerts of a former leader that this one has neither sent nor ended, by key. They are not repeated.
     inherited: Mutex<Inherited>,
+    /// Whether another process may lead before this one, and whether its alerts are still to be read.
+    is_expected: AtomicBool,
+    is_awaited: AtomicBool,
     uninstalling: AtomicBool,
-    pub opened: Notify,
+    pub changed: Notify,
 }
 
 impl Handover {
@@ -52,8 +62,8 @@ impl Handover {
         self.inherited.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub fn forget(&self, key: &str) {
-        self.inherited().remove(key);
+    pub fn is_expected(&self) -> bool {
+        self.is_expected.load(Ordering::Relaxed)
     }
 
     pub fn is_uninstalling(&self) -> bool {
@@ -68,25 +78,67 @@ impl Notifier {
         let own = standing.values().map(|alert| {
             let text = first_bytes(&alert.notice.text, STORED_TEXT).to_owned();
             let notice = Notice { text, quote: None, ..Notice::clone(&alert.notice) };
-            StoredAlert { owner: alert.owner.clone(), sinks: alert.sinks.clone(), notice }
+            let is_pending =
+                |name: &&String| self.sinks.get(*name).is_some_and(|of| !of.has_accepted(&notice.dedupe_key));
+            let pending = alert.sinks.iter().filter(is_pending).cloned().collect();
+            StoredAlert { owner: alert.owner.clone(), sinks: alert.sinks.clone(), pending, notice }
         });
         own.chain(self.handover.inherited().values().map(|(alert, _)| alert.clone())).collect()
     }
 
-    /// Returns when an alert has begun since the last call.
-    pub async fn alert_begun(&self) {
-        self.handover.opened.notified().await;
+    /// Returns when an alert has begun or ended since the last call.
+    pub async fn alerts_changed(&self) {
+        self.handover.changed.notified().await;
     }
 
-    /// Takes on the duty to end the alerts of a former leader.
+    /// The key and the start of each alert of `owner` that a sink may show as active.
+    pub fn list_open(&self, owner: &str) -> Vec<(String, Timestamp)> {
+        let (standing, inherited) = (self.standing(), self.handover.inherited());
+        let own = standing.values().filter(|alert| alert.owner == owner).map(|alert| &*alert.notice);
+        let former = inherited.values().filter(|(alert, _)| alert.owner == owner).map(|(alert, _)| &alert.notice);
+        own.chain(former).map(|notice| (notice.dedupe_key.clone(), notice.starts_at)).collect()
+    }
+
+    /// Lets new alerts wait a moment for [`Self::inherit`], because the sinks may have them from a former leader.
+    pub fn expect_inheritance(&self) {
+        self.handover.is_expected.store(true, Ordering::Relaxed);
+        self.handover.is_awaited.store(true, Ordering::Relaxed);
+        self.sinks.values().for_each(|sink| sink.delay_alerts(INHERITED_WITHIN));
+    }
+
+    pub fn awaits_inheritance(&self) -> bool {
+        self.handover.is_awaited.load(Ordering::Relaxed)
+    }
+
+    /// Takes over the alerts of a former leader: they are not sent again, and get their end.
     pub fn inherit(&self, alerts: Vec<StoredAlert>) {
-        let standing = self.standing();
+        let mut standing = self.standing();
         for alert in alerts {
             let key = alert.notice.dedupe_key.clone();
-            if !standing.contains_key(&key) && !self.ended().contains_key(&key) {
-                self.handover.inherited().insert(key, (alert, Instant::now()));
+            if !self.ended().contains_key(&key) {
+                self.handover.inherited().insert(key.clone(), (alert, Instant::now()));
+            }
+            if let Some(ActiveAlert { owner, sinks, notice, .. }) = standing.remove(&key) {
+                self.open(&mut standing, &owner, Alert { sinks, notice: Notice::clone(&notice) }, None);
             }
         }
+        self.handover.is_awaited.store(false, Ordering::Relaxed);
+        self.sinks.values().for_each(|sink| sink.delay_alerts(Duration::ZERO));
+    }
+
+    /// Continues an inherited alert as if this process had sent it. The former leader may have ended one that began long before.
+    pub(super) fn adopt(&self, standing: &mut BTreeMap<String, ActiveAlert>, current: &Notice) {
+        let key = &current.dedupe_key;
+        let is_same = |alert: &StoredAlert| current.starts_at.duration_since(alert.notice.starts_at) < SAME_START;
+        let Some((alert, _)) = self.handover.inherited().remove(key).filter(|(alert, _)| is_same(alert)) else {
+            return;
+        };
+        let StoredAlert { owner, sinks, pending, notice } = alert;
+        let notice = Arc::new(notice);
+        for (name, sink) in self.sinks.iter().filter(|(name, _)| sinks.contains(name)) {
+            sink.adopt(&notice, !pending.contains(name));
+        }
+        standing.insert(key.to_owned(), ActiveAlert { owner, sinks, notice, recovery: None });
     }
 
     /// During an uninstall every alert ends and none begins, because no process would end it later.
@@ -94,8 +146,8 @@ impl Notifier {
         let mut standing = self.standing();
         self.handover.uninstalling.store(uninstalling, Ordering::Relaxed);
         if uninstalling {
-            for (key, alert) in std::mem::take(&mut *standing) {
-                self.close(&key, &alert.sinks, at);
+            for alert in std::mem::take(&mut *standing).into_values() {
+                self.close(&alert, &alert.sinks, at);
             }
             self.end_inherited(at, |_, _| true);
         }
@@ -110,7 +162,7 @@ impl Notifier {
     /// Resolves such a page, of this process or an earlier one, once.
     pub fn resolve_lasting(&self, page: Alert, at: Timestamp) {
         let owner = page.notice.dedupe_key.clone();
-        self.sync(&owner, Vec::new(), vec![page], |_, _| false, at);
+        self.sync(&owner, Vec::new(), vec![page], |_| false, at);
     }
 
     /// `is_over` also gets the time since the alert was inherited.

@@ -56,6 +56,7 @@ where
             can_wait: false,
             is_guess: false,
             other_policies: Vec::new(),
+            has_recovered: false,
             quote: None,
             starts_at: started,
         };

@@ -15,10 +15,10 @@ use jiff::Timestamp;
 use mainstay_core::{cause::Cause, signal::text::first_bytes};
 use mainstay_net::Environment;
 use serde::{Deserialize, Serialize};
-use tokio::{sync::oneshot, time::Instant};
+use tokio::sync::oneshot;
 
 use crate::{
-    config::{Config, NamedSink},
+    config::{Config, Messages, NamedSink},
     server::{Metrics, NoticeResult},
 };
 
@@ -73,6 +73,9 @@ pub struct Notice {
     /// The other policies whose pods this page stands for.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_policies: Vec<String>,
+    /// For an alert: whether its subject works again. Such words are sent only with its end.
+    #[serde(skip)]
+    pub has_recovered: bool,
     /// Lines of a pod's log, for the sinks that ask for them. They are not stored for the next leader.
     #[serde(skip)]
     pub quote: Option<String>,
@@ -119,6 +122,7 @@ struct Selection {
     namespaces: Option<Vec<String>>,
     min_severity: Severity,
     can_wait: Option<bool>,
+    messages: Messages,
 }
 
 /// An alert that has not ended.
@@ -126,8 +130,8 @@ struct ActiveAlert {
     owner: String,
     sinks: Vec<String>,
     notice: Arc<Notice>,
-    /// When its owner last reported it as active.
-    fired: Instant,
+    /// The words for its end, while its subject works again.
+    recovery: Option<Arc<Notice>>,
 }
 
 impl Notice {
@@ -152,6 +156,7 @@ impl Notifier {
                 namespaces: namespaces.clone(),
                 min_severity: *min_severity,
                 can_wait: named.can_wait,
+                messages: named.messages,
             };
             selections.insert(name.clone(), selection);
             let client = http::HttpSinkClient::new(named, config.dashboard_url.as_ref(), environment)?;
@@ -202,6 +207,12 @@ impl Notifier {
         names.iter().filter(wants).cloned().collect()
     }
 
+    /// Those of the sinks that ask for these messages about steps.
+    pub fn select(&self, mut names: Vec<String>, messages: Messages) -> Vec<String> {
+        names.retain(|name| self.selections.get(name).is_none_or(|selection| selection.messages == messages));
+        names
+    }
+
     /// Sends a message to every sink in `names`. The returned receiver gets the result within ten minutes; dropping it does
     /// not cancel the delivery.
     #[must_use = "await it for the result, or drop it"]
@@ -217,39 +228,36 @@ impl Notifier {
         delivery
     }
 
-    /// Whether this process repeats the alert.
-    pub fn is_active(&self, key: &str) -> bool {
-        self.standing().contains_key(key)
-    }
-
     /// Ends one alert and notifies the sinks that may have received it.
     pub fn end(&self, key: &str, at: Timestamp) {
+        self.end_inherited(at, |alert, _| alert.notice.dedupe_key == key);
         if let Some(ended) = self.standing().remove(key) {
-            self.close(key, &ended.sinks, at);
+            self.close(&ended, &ended.sinks, at);
         }
     }
 
-    /// Sets the active alerts of `owner` to `firing`. All others end, unless `keep` returns true for the key and the time
-    /// since the alert was last reported. `over` are ended alerts that another process may have sent.
+    /// Sets the active alerts of `owner` to `firing`. All others end, unless `keep` returns true for the key.
+    /// `over` are ended alerts that another process may have sent.
     pub fn sync(
         &self,
         owner: &str,
         firing: Vec<Alert>,
         over: Vec<Alert>,
-        keep: impl Fn(&str, Duration) -> bool,
+        keep: impl Fn(&str) -> bool,
         at: Timestamp,
     ) {
         let mut standing = self.standing();
         let ended = standing.iter().filter(|(key, known)| {
-            known.owner == owner
-                && !keep(key, known.fired.elapsed())
-                && !firing.iter().any(|alert| alert.notice.dedupe_key == **key)
+            known.owner == owner && !keep(key) && !firing.iter().any(|alert| alert.notice.dedupe_key == **key)
         });
         let ended: Vec<_> = ended.map(|(key, _)| key.clone()).collect();
-        self.ended().retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
+        // The list of the former leader may still have what has been ended here.
+        if !self.awaits_inheritance() {
+            self.ended().retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
+        }
         for Alert { sinks, notice } in over {
             let goes_on = firing.iter().any(|alert| alert.notice.dedupe_key == notice.dedupe_key);
-            if goes_on || standing.contains_key(&notice.dedupe_key) {
+            if goes_on || keep(&notice.dedupe_key) || standing.contains_key(&notice.dedupe_key) {
                 continue;
             }
             if let btree_map::Entry::Vacant(new) = self.ended().entry(notice.dedupe_key.clone()) {
@@ -263,7 +271,7 @@ impl Notifier {
         }
         for key in ended {
             if let Some(ended) = standing.remove(&key) {
-                self.close(&key, &ended.sinks, at);
+                self.close(&ended, &ended.sinks, at);
                 self.ended().insert(key, owner.to_owned());
             }
         }
@@ -271,13 +279,13 @@ impl Notifier {
             self.open(&mut standing, owner, alert, None);
         }
         self.end_inherited(at, |alert, age| {
-            alert.owner == owner && age >= handover::CONFIRMED_WITHIN && !keep(&alert.notice.dedupe_key, age)
+            alert.owner == owner && age >= handover::CONFIRMED_WITHIN && !keep(&alert.notice.dedupe_key)
         });
     }
 
     /// Ends all alerts of `owner`, which no longer exists.
     pub fn end_all(&self, owner: &str, at: Timestamp) {
-        self.sync(owner, Vec::new(), Vec::new(), |_, _| false, at);
+        self.sync(owner, Vec::new(), Vec::new(), |_| false, at);
         self.end_inherited(at, |alert, _| alert.owner == owner);
         self.ended().retain(|_, of| of != owner);
     }
@@ -288,6 +296,9 @@ impl Notifier {
         self.ended().clear();
         self.handover.inherited().clear();
         self.sinks.values().for_each(sink::OutboxHandle::forget_alerts);
+        if self.handover.is_expected() {
+            self.expect_inheritance();
+        }
     }
 
     /// Waits until the sinks have accepted all notices. The caller sets a timeout.
@@ -321,31 +332,35 @@ impl Notifier {
             return;
         }
         let Alert { sinks, mut notice } = alert;
-        let inherited =
-            self.handover.inherited().get(&notice.dedupe_key).map(|(alert, _)| Arc::new(alert.notice.clone()));
-        if let Some(known) = standing.get(&notice.dedupe_key).map(|known| &known.notice).or(inherited.as_ref()) {
-            // Alertmanager knows an alert by its labels, and a sink that loses and regains it would page again.
+        self.adopt(standing, &notice);
+        if let Some(ActiveAlert { notice: known, .. }) = standing.get(&notice.dedupe_key) {
+            // Alertmanager knows an alert by its labels and its start, and a sink that loses and regains it would page again.
             notice.labels.clone_from(&known.labels);
             notice.can_wait &= known.can_wait;
+            notice.starts_at = known.starts_at;
+        }
+        if notice.has_recovered && receipt.is_none() {
+            if let Some(known) = standing.get_mut(&notice.dedupe_key) {
+                known.recovery = Some(Arc::new(notice.bounded()));
+            }
+            return;
         }
         let sinks = self.permitted(&sinks, &notice);
         if let Some(known) = standing.get(&notice.dedupe_key) {
-            // Keeps the start time: otherwise Alertmanager would treat it as a new alert after an end.
-            notice.starts_at = known.notice.starts_at;
             let left: Vec<_> = known.sinks.iter().filter(|name| !sinks.contains(name)).cloned().collect();
-            self.close(&notice.dedupe_key, &left, self.environment.timestamp());
+            self.close(known, &left, self.environment.timestamp());
         }
         self.ended().remove(&notice.dedupe_key);
-        self.handover.forget(&notice.dedupe_key);
+
         let notice = Arc::new(notice.bounded());
         let now = ActiveAlert {
             owner: owner.to_owned(),
             sinks: sinks.clone(),
             notice: Arc::clone(&notice),
-            fired: Instant::now(),
+            recovery: None,
         };
         if standing.insert(notice.dedupe_key.clone(), now).is_none() {
-            self.handover.opened.notify_one();
+            self.handover.changed.notify_one();
         }
         match receipt {
             Some(receipt) => {
@@ -361,8 +376,9 @@ impl Notifier {
         self.ended.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn close(&self, key: &str, names: &[String], at: Timestamp) {
-        self.each(names, |mailbox| mailbox.end(key, at));
+    fn close(&self, alert: &ActiveAlert, names: &[String], at: Timestamp) {
+        self.each(names, |mailbox| mailbox.end(alert.recovery.as_ref().unwrap_or(&alert.notice), at));
+        self.handover.changed.notify_one();
     }
 
     fn each(&self, names: &[String], act: impl Fn(&sink::OutboxHandle)) {

@@ -26,6 +26,8 @@ pub(super) struct Pacing {
     pub(super) repeat: Duration,
     /// After so long without another delivery, the receiver may consider an alert resolved.
     pub(super) expires_after: Duration,
+    /// Whether the receiver tells no one of a delivery that repeats an earlier one.
+    pub(super) deduplicates: bool,
     /// How long the end of an alert is repeated.
     pub(super) repeat_end_for: Duration,
     /// Maximum number of notices per request.
@@ -95,6 +97,8 @@ struct Item {
     receiver: Receiver,
     /// A batch with it was rejected: it is now sent alone, so that it cannot block others.
     alone: bool,
+    /// Whether the first quote is still worth a delivery.
+    awaits_quote: bool,
     revision: u64,
     why: String,
     receipts: Vec<Arc<Receipt>>,
@@ -107,6 +111,8 @@ pub(super) struct Outbox {
     pacing: Pacing,
     items: BTreeMap<String, Item>,
     quiet_until: Option<Instant>,
+    /// How long a new alert waits before its first delivery.
+    delay: Duration,
     revisions: u64,
 }
 
@@ -137,7 +143,14 @@ impl Item {
 
 impl Outbox {
     pub(super) fn new(name: &str, pacing: Pacing) -> Self {
-        Self { name: name.to_owned(), pacing, items: BTreeMap::new(), quiet_until: None, revisions: 0 }
+        Self {
+            name: name.to_owned(),
+            pacing,
+            items: BTreeMap::new(),
+            quiet_until: None,
+            delay: Duration::ZERO,
+            revisions: 0,
+        }
     }
 
     /// Adds a message. `patience` is how long to try to deliver it. Returns false if the outbox is full.
@@ -165,7 +178,7 @@ impl Outbox {
             && item.kind == Kind::ActiveAlert
         {
             if (item.notice.cause, item.notice.can_wait) != (notice.cause, notice.can_wait)
-                || (item.notice.quote.is_none() && notice.quote.is_some())
+                || (notice.quote.is_some() && std::mem::take(&mut item.awaits_quote))
             {
                 item.next = item.next.min(now);
             }
@@ -179,16 +192,38 @@ impl Outbox {
         self.put(notice, Kind::ActiveAlert, patience, now, receipt)
     }
 
-    /// Ends an alert. If it was never sent, its end is not sent either.
-    pub(super) fn end(&mut self, key: &str, at: Timestamp, now: Instant) {
+    /// Continues an alert that another process has sent, or has tried to.
+    pub(super) fn adopt(&mut self, notice: &Arc<Notice>, was_accepted: bool, now: Instant) {
+        let key = &notice.dedupe_key;
+        if self.items.get(key).is_none_or(|item| item.kind != Kind::ActiveAlert) {
+            self.put(notice, Kind::ActiveAlert, GIVE_UP_AFTER, now, None);
+        }
+        if let Some(item) = self.items.get_mut(key).filter(|item| item.receiver == Receiver::Unaware) {
+            (item.notice, item.receiver) = (Arc::clone(notice), Receiver::Knows);
+            (item.accepted, item.awaits_quote) = (was_accepted, !was_accepted);
+            item.next = if was_accepted && !self.pacing.deduplicates { now + self.pacing.repeat } else { now };
+        }
+    }
+
+    /// A shorter delay also applies to the alerts that wait.
+    pub(super) fn delay_alerts(&mut self, delay: Duration, now: Instant) {
+        self.delay = delay;
+        for item in self.items.values_mut().filter(|item| !item.accepted && item.tries == 0) {
+            item.next = item.next.min(now + delay);
+        }
+    }
+
+    pub(super) fn has_accepted(&self, key: &str) -> bool {
+        self.items.get(key).is_some_and(|item| item.accepted)
+    }
+
+    /// Ends an alert with these words. If it was never sent, its end is not sent either.
+    pub(super) fn end(&mut self, notice: &Arc<Notice>, at: Timestamp, now: Instant) {
+        let key = &notice.dedupe_key;
         let standing = self.items.get(key).filter(|item| item.kind == Kind::ActiveAlert);
-        let Some((notice, known)) =
-            standing.map(|item| (Arc::clone(&item.notice), item.receiver != Receiver::Unaware))
-        else {
-            return;
-        };
+        let Some(known) = standing.map(|item| item.receiver != Receiver::Unaware) else { return };
         if known {
-            self.put(&notice, Kind::Ended { at, accepted: None }, END_OWED_FOR, now, None);
+            self.put(notice, Kind::Ended { at, accepted: None }, END_OWED_FOR, now, None);
         } else if let Some(mut item) = self.items.remove(key) {
             "the alert ended before it was sent".clone_into(&mut item.why);
             item.fail(&self.name);
@@ -223,11 +258,12 @@ impl Outbox {
             notice: Arc::clone(notice),
             kind,
             give_up_at: now + patience,
-            next: now,
+            next: if kind == Kind::ActiveAlert { now + self.delay } else { now },
             tries: 0,
             accepted: false,
             receiver: Receiver::Unaware,
             alone: false,
+            awaits_quote: notice.quote.is_none(),
             revision: self.revisions,
             why: "not sent in time".to_owned(),
             receipts: receipt.into_iter().cloned().collect(),

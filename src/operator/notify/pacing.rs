@@ -11,6 +11,7 @@ use crate::config::{NamedSink, Sink};
 const ALERTMANAGER: Pacing = Pacing {
     repeat: Duration::from_secs(60),
     expires_after: Duration::from_secs(240),
+    deduplicates: true,
     repeat_end_for: Duration::from_secs(300),
     batch: 64,
     spacing: Duration::ZERO,
@@ -20,6 +21,7 @@ const ALERTMANAGER: Pacing = Pacing {
 const WEBHOOK: Pacing = Pacing {
     repeat: Duration::from_secs(4 * 3600),
     expires_after: Duration::from_secs(12 * 3600),
+    deduplicates: false,
     repeat_end_for: Duration::ZERO,
     batch: 1,
     spacing: Duration::ZERO,

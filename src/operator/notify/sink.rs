@@ -92,8 +92,20 @@ impl OutboxHandle {
         self.put(|outbox, now| outbox.fire(&self.add_quote(notice), receipt, now))
     }
 
-    pub(super) fn end(&self, key: &str, at: Timestamp) {
-        self.change(|outbox, now| outbox.end(key, at, now));
+    pub(super) fn end(&self, notice: &Arc<Notice>, at: Timestamp) {
+        self.change(|outbox, now| outbox.end(&self.add_quote(notice), at, now));
+    }
+
+    pub(super) fn adopt(&self, notice: &Arc<Notice>, was_accepted: bool) {
+        self.change(|outbox, now| outbox.adopt(notice, was_accepted, now));
+    }
+
+    pub(super) fn delay_alerts(&self, delay: Duration) {
+        self.change(|outbox, now| outbox.delay_alerts(delay, now));
+    }
+
+    pub(super) fn has_accepted(&self, key: &str) -> bool {
+        self.shared.outbox().has_accepted(key)
     }
 
     pub(super) fn end_of_another(&self, notice: &Arc<Notice>, at: Timestamp) {

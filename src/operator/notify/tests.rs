@@ -21,6 +21,7 @@ fn page(key: &str) -> Notice {
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         starts_at: "2026-01-02T03:04:05Z".parse().unwrap(),
     }

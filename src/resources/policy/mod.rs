@@ -2,6 +2,7 @@
 
 mod forecast;
 mod guard;
+mod history;
 mod needs;
 mod releases;
 mod remediation;
@@ -18,6 +19,10 @@ use serde::{Deserialize, Serialize};
 
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, QuorumGuard, Schedule, Storm, Window};
+pub use history::{
+    PolicyHistory, StoredAge, StoredBreach, StoredCounter, StoredHead, StoredKey, StoredLag, StoredLosses,
+    StoredOutage, StoredPod, StoredReplica,
+};
 pub use needs::{Matching, Need};
 pub use releases::{Rollout, Upgrade};
 pub use remediation::*;
@@ -49,7 +54,7 @@ const TIME: &str = "^[0-9]{1,6}(ms|s|m|h)$";
     doc = "Defines when a set of blockchain nodes is healthy, and what Mainstay may do when one is not.",
     status = "NodeHealthPolicyStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "10"),
+    annotation("mainstay.dev/schema", "11"),
     printcolumn(name = "Network", type_ = "string", json_path = ".spec.network"),
     printcolumn(name = "Role", type_ = "string", json_path = ".spec.role"),
     printcolumn(name = "Mode", type_ = "string", json_path = ".spec.mode"),

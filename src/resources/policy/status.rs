@@ -1,5 +1,6 @@
-//! Status of a policy. It is for display, except for what a new process cannot observe again: `answeredBefore`,
-//! `learnedPorts`, `signers` and `replicas`.
+//! Status of a policy. It is for display, except for what a new process cannot observe again: `history`, `answeredBefore`,
+//! `learnedPorts`, `signers`, `expectedDuties`, `replicas`, `formerImages`, the conditions, and the `cause` and
+//! `stoppedSequencer` of its targets.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
@@ -52,6 +53,9 @@ pub struct NodeHealthPolicyStatus {
     /// For `rollout.rollbackTo`, the images that replicas have left within 6 hours; at most 256.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_images: Vec<FormerImage>,
+    /// What Mainstay remembers across its restarts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub history: Option<super::PolicyHistory>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
     /// `VolumesLeft`, `RunningOut`, `Recurring`, `Forecast` and `Anomalous`.
@@ -191,7 +195,7 @@ pub struct TargetStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 32))]
     pub holding: Vec<HeldGuard>,
-    /// What its present fault has cost. The next leader counts on from there.
+    /// What its present fault has cost.
     pub lost_time: Option<LostTime>,
     /// Whether it is a sequencer that was not active when it last answered.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -246,4 +250,11 @@ pub struct HeldGuard {
     /// When it stops blocking the step, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub until: Option<Time>,
+}
+
+impl TargetStatus {
+    /// The value of `next` while a remediation is in progress.
+    pub const UNDER_WAY: &str = "under way";
+    /// The same while it waits for approval.
+    pub const AWAITS_APPROVAL: &str = "an answer to its approval request";
 }

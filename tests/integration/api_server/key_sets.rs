@@ -190,11 +190,16 @@ async fn alert_its_end_the_event_and_the_conditions_say_first_who_signs() {
     let has_event = |events: &Value| events["items"].as_array().unwrap().iter().any(says_it);
     wait_for_object(&group.example.server.client, "the Event", &events, has_event).await;
 
-    // One write ends both the alert of this term and the signatures of `a`.
+    // The alert outlasts the term in which it began.
     let own = group.example.server.operator_client();
     let read = read_identity(&own, &name(0)).await.unwrap().unwrap();
     write_record(&own, &read, &Record::adopted(Epoch(2), Activation(1), Height(0))).await.unwrap();
+    group.example.wait_for_message("DuplicateKey", "True Elsewhere", ": No member signs. ").await;
+    let twin = format!("/apis/mainstay.dev/v1alpha1/signingidentities/{}", name(200));
+    let delete = http::Request::delete(twin).body(Vec::new()).unwrap();
+    group.example.server.client.request::<Value>(delete).await.unwrap();
     let ended = title("resolved").await;
+    assert!(webhook.bodies().iter().all(|body| !body.to_string().contains("/2/DuplicateKey")));
     assert!(ended.starts_with("No member signs. "), "{ended}");
 }
 

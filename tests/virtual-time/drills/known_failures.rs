@@ -41,7 +41,7 @@ fn compare(known: &str, setup: &str, today: &[(&str, Vec<String>)]) -> Changes {
     changes
 }
 
-pub fn find_changes(setup: &str, reports: &[Report], list: fn(&Report) -> Vec<String>) -> Changes {
+pub fn find_changes(setup: &str, reports: &[Report], list: impl Fn(&Report) -> Vec<String>) -> Changes {
     // Several tests may update it at once.
     let lock = fs::File::open(repository(FILE)).unwrap();
     lock.lock().unwrap();

@@ -26,6 +26,7 @@ mod real_faults;
 mod relapses;
 mod relayers;
 mod repairs;
+mod restarts_of_mainstay;
 mod rollups;
 mod scenarios;
 mod shared_partners;

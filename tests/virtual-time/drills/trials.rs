@@ -44,7 +44,7 @@ fn old_data_return_if_new_ones_do_not_help_and_the_next_replica_keeps_its_own() 
 fn wrong_flag_is_paged_with_its_line_before_the_fourth_crash_and_costs_no_data() {
     let report = run(&format!(
         "{WITH_RESYNC}, events: [{{fault: {{crashLoop: {{message: 'unknown flag: --p2p.sedes'}}}}}}], expect: alert,
-         causes: [Configuration], within: {{page: 35s}}, for: 7m"
+         causes: [Configuration], within: {{page: 40s}}, for: 7m"
     ));
     assert!(report.pages[0].text.contains("| unknown flag: --p2p.sedes") && !report.pages[0].guess, "{report:#?}");
     assert!(times_of(&report, "init container").is_empty() && !report.failed, "{report:#?}");

@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '10'
+    mainstay.dev/schema: '11'
   name: failovergroups.mainstay.dev
 spec:
   group: mainstay.dev
@@ -348,6 +348,10 @@ spec:
               phase:
                 description: Phase of the signing term.
                 type: string
+              signsAgainAt:
+                description: The height at which the active signer signs again, while it waits for that.
+                format: int64
+                type: integer
               withoutStandbySince:
                 description: Since when no other member could take over.
                 format: date-time

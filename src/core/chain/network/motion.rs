@@ -80,6 +80,25 @@ impl Chain {
         self.had_stalled_node |= self.whole.last.is_none() && self.references.is_empty();
     }
 
+    pub const fn paused_at(&self) -> Option<u64> {
+        self.paused_at
+    }
+
+    pub fn resume_slow_block(&mut self, after: u64) {
+        self.paused_at.get_or_insert(after);
+    }
+
+    pub const fn is_pausing(&self) -> bool {
+        self.is_pausing
+    }
+
+    /// The time without a block goes on if this process finds the same head as the one before it.
+    pub fn resume_head(&mut self, height: u64, since: Mono) {
+        if self.whole.last.is_none() {
+            self.resumed_head = Some((height, since));
+        }
+    }
+
     /// Continues the halt that an earlier process has reported, unless this one has seen a head.
     pub fn resume_halt(&mut self, height: u64, since: Mono) {
         if self.whole.last.is_none() {

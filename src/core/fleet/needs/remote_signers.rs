@@ -39,13 +39,13 @@ impl Partners<'_> {
                     Some(Signal::Head) => 2 * WAITS_FOR,
                     _ => return false,
                 };
-                signer.first_seen < finding.breach_since && self.now.mono.since(finding.breach_since) >= least
+                signer.known_since < finding.breach_since && self.now.mono.since(finding.breach_since) >= least
             };
             let stands_alone = self.signs_for_lone_node
                 && state
                     .latest_values
                     .last_rise(Signal::Head)
-                    .is_some_and(|at| signer.first_seen < at && self.now.mono.since(at) >= 2 * WAITS_FOR);
+                    .is_some_and(|at| signer.known_since < at && self.now.mono.since(at) >= 2 * WAITS_FOR);
             (stands_alone || state.health().critical().any(|finding| !finding.clearing && has_lasted(finding)))
                 && validator.answers(self.now.mono)
                 && (state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)

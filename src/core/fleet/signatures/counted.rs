@@ -1,5 +1,7 @@
 //! Gives the counters of a validator or a signer the meaning that commits have elsewhere.
 
+use mainstay_resources::policy::StoredCounter;
+
 use super::{LONGEST_BLOCK, NewestCommit, Signatures, missed_for};
 use crate::{
     cause::Cause,
@@ -45,6 +47,19 @@ impl Signatures {
     pub(in crate::fleet) fn find_counted(&self, target: &TargetEntry) -> Option<&CountedKey> {
         self.keys.first_key_value()?;
         self.keys.get(&*slot_of(&target.pod))?.counted.as_deref()
+    }
+
+    pub(in crate::fleet) fn store_counters(&self, target: &TargetEntry) -> Vec<StoredCounter> {
+        self.find_counted(target).map(|key| key.counters.store()).unwrap_or_default()
+    }
+
+    pub(in crate::fleet) fn resume_counters(&mut self, target: &TargetEntry, stored: &[StoredCounter], now: Mono) {
+        if !stored.is_empty() {
+            let (counters, process) = (Counters::load(stored, now), (target.pod.uid.clone(), target.pod.restarts));
+            let key = self.keys.entry(slot_of(&target.pod).into_owned()).or_default();
+            (key.counted, key.polled_at) =
+                (Some(Box::new(CountedKey { counters, process, ..CountedKey::default() })), now);
+        }
     }
 
     /// Whether its replica has duties, and no counter has risen in this pod.

@@ -9,7 +9,7 @@ use crate::{
     fleet::{Fleet, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
     policy::{Key, Policy},
     signal::Mono,
-    work::{Downtime, MissingWork},
+    work::{MissingWork, Proof, Span},
 };
 
 /// A vote may be this many slots old, because of skipped slots and short forks.
@@ -111,7 +111,8 @@ impl Fleet {
             let earns_little = vote.and_then(|vote| vote.earned).is_some_and(|percent| percent < FEWEST_CREDITS);
             key.doubt = misses_with_many.then_some(STOPPED_WITH_MANY).or(earns_little.then_some(EARNS_LITTLE));
             // A vote that is only late may be so for the whole cluster.
-            let miss = Downtime { is_proven: misses, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
+            let proof = if misses { Proof::Proven } else { Proof::Unproven };
+            let miss = Span { proof, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
             let is_late = misses || slots > read.usual_delay + SLOTS_OF_A_LEADER;
             key.miss = (is_late && !misses_with_many).then_some(miss);
             key.last_signed_at = Mono(now.0.saturating_sub(age));

@@ -21,7 +21,7 @@ use crate::{
     policy::Policy,
     signal::{Fault, Mono, Now, Progress, Signal, Unknown},
     snapshot::TargetSnapshot,
-    work::{Loss, MissingWork, WorkRecord},
+    work::{History, Loss, MissingWork, Verdict},
 };
 
 #[cfg(test)]
@@ -36,7 +36,7 @@ pub use shared::SharedFault;
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Symptoms {
     pub pod: Arc<PodView>,
-    /// Whether this pod has ever answered this process.
+    /// Whether this pod has ever answered.
     pub has_answered: bool,
     /// Since when no poll has succeeded.
     pub silent_since: Option<Mono>,
@@ -52,7 +52,8 @@ pub struct Symptoms {
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
     pub missing_work: Option<MissingWork>,
-    pub work: WorkRecord,
+    pub history: History,
+    pub verdict: Verdict,
     /// Of its head, as of its last block.
     pub trend: Progress,
     pub disk_is_full: bool,
@@ -67,8 +68,7 @@ pub struct Symptoms {
 impl Symptoms {
     /// What a validator, a relayer or an oracle has not done although no rule breaches.
     fn find_missing_delivery(&self) -> Option<(Cause, &'static str)> {
-        let misses = self.work.is_unreliable()
-            && self.work.episode().is_some_and(|episode| episode.worst.loss == Loss::Signatures);
+        let misses = self.verdict.of(Loss::Signatures).is_some_and(|fault| fault.is_unreliable);
         let missing = self.missing_work.and_then(|missing| Some((missing.cause?, missing.what)));
         missing.or(misses.then_some((Cause::Stalled, "it signs only now and then")))
     }

@@ -49,7 +49,7 @@ pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
 
 /// The first of its repeated crashes, while it is down by the last. The kubelet says `CrashLoopBackOff` only while it waits.
 pub(crate) fn find_crash_loop(case: &Case<'_>) -> Option<Mono> {
-    let (first, last) = case.symptoms.work.find_repeated_crashes(case.now.mono)?;
+    let (first, last) = case.symptoms.verdict.repeated_crashes?;
     let may_start = case.now.mono.since(last) > crate::incident::LONGEST_PATIENCE;
     (has_not_recovered_from_exit(case) && !may_start).then_some(first)
 }

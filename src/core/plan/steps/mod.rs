@@ -13,7 +13,6 @@ pub mod move_pod;
 mod page;
 mod plan;
 mod pull;
-mod queries;
 mod request;
 mod restart;
 pub mod resync;
@@ -23,6 +22,7 @@ mod rotation;
 mod spec;
 pub mod standby;
 pub mod switch_upstream;
+mod trigger_facts;
 pub mod upgrade;
 
 use mainstay_resources::{Action, LedgerSeat, SeatStep};
@@ -33,8 +33,8 @@ use crate::{
 };
 
 pub use plan::{Right, acted_at, changed_at};
-pub use queries::FleetQueries;
 pub use spec::{About, Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
+pub(crate) use trigger_facts::{HealthyNode, PodDetails, TriggerFacts, Voter};
 
 impl Step {
     pub const fn spec(self) -> &'static StepSpec {

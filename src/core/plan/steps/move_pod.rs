@@ -16,7 +16,7 @@ use crate::{
         Facts, Guard, all,
         guards::{checks, start},
     },
-    policy::{Key, MoveStep},
+    policy::MoveStep,
     signal::Signal,
     snapshot::{Blocked, Plan, PodFacts, TargetSnapshot},
 };
@@ -150,11 +150,11 @@ fn plan_move(
                 target.node
             ));
         }
-        if let Some(doubt) = situation.fleet.find_signing_doubt(&situation.snapshot.policy, &target.pod) {
+        if let Some(doubt) = situation.find_signing_doubt(target) {
             return impossible(doubt);
         }
         // Unlike the guard `NeverAnswered`, this needs no word of the kubelet, which is lost too.
-        if !situation.fleet.any_answered(&Key::of(&situation.snapshot.policy)) {
+        if !situation.facts.any_answered {
             return impossible(
                 "no pod of the policy has ever answered, so its silence shows nothing: check the port",
             );

@@ -144,7 +144,7 @@ impl<'a> Situation<'a> {
     }
 
     pub(super) fn require(&self, right: Right) -> Result<(), Obstacle> {
-        if self.fleet.is_granted(right) { Ok(()) } else { impossible(right.explain_absence()) }
+        if self.facts.is_granted(right) { Ok(()) } else { impossible(right.explain_absence()) }
     }
 
     /// A part of the target's inspection, if that is fresh.

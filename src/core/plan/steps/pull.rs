@@ -39,9 +39,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ],
     limits: |escalation| escalation.upgrade.as_ref().map(|_| StepLimits::within(WITHIN)),
     trigger: Some(|situation| {
-        let network = situation.fleet.network(&situation.snapshot.network.name, situation.now.mono);
+        let network = situation.facts.network.clone();
         let next = network.and_then(|network| network.next_upgrade(situation.now.wall));
-        let Some((upgrade, _)) = next.filter(|_| situation.fleet.is_granted(Right::Upgrade)) else {
+        let Some((upgrade, _)) = next.filter(|_| situation.facts.is_granted(Right::Upgrade)) else {
             return Vec::new();
         };
         let evidence = |target: &TargetSnapshot| {

@@ -145,7 +145,7 @@ fn plan_removal(
 ) -> Result<Action, Obstacle> {
     let (policy, network) = (&situation.snapshot.policy, &situation.snapshot.network);
     let current = situation.node_image(target).unwrap_or_default();
-    let chain = situation.fleet.network(&network.name, situation.now.mono);
+    let chain = situation.facts.network.clone();
     let (planned, passed) = chain.map_or((None, None), |chain| (chain.upgrade, chain.passed_upgrade));
     if let Some(upgrade) =
         passed.filter(|of| image != current && awaits_its_halt(network, of, target, current, image))

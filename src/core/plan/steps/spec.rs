@@ -5,7 +5,7 @@ use std::sync::Arc;
 use mainstay_resources::{Action, NodeRemediation, SeatStep, SlotRecord, reported::RemediationReason};
 use serde_json::Value;
 
-use super::{FleetQueries, Step};
+use super::{Step, TriggerFacts};
 use crate::{
     cause::Diagnosis,
     plan::{Check, Facts, Guard},
@@ -135,7 +135,7 @@ pub struct Situation<'a> {
     /// The remediations of the policy's namespace.
     pub journal: &'a [Arc<NodeRemediation>],
     pub now: Now,
-    pub(crate) fleet: &'a dyn FleetQueries,
+    pub(crate) facts: &'a TriggerFacts<'a>,
 }
 
 /// A target for which a step is due.
@@ -183,14 +183,18 @@ impl StepLimits {
 }
 
 impl Situation<'_> {
-    /// Why a target does not work; `None` while it is healthy. A lost machine and overload show as `Hung` here: only the
-    /// watch over outages reads machines and compares pods.
     pub(super) fn diagnose(&self, target: &TargetSnapshot) -> Option<Diagnosis> {
-        self.fleet.find_diagnosis(&self.snapshot.policy, target, self.now)
+        self.facts.of(&target.pod)?.diagnosis.clone()
     }
 
     pub(super) fn repair_facts(&self, target: &TargetSnapshot) -> RepairFacts {
-        self.fleet.repair_facts(&self.snapshot.policy, &target.facts.uid, self.now.mono)
+        self.facts.of(&target.pod).map(|of| of.repair.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn find_signing_doubt(&self, target: &TargetSnapshot) -> Option<String> {
+        self.facts
+            .of(&target.pod)
+            .map_or_else(|| Some("it is unknown whether it signs".into()), |of| of.signing_doubt.clone())
     }
 
     /// The targets for which `evidence` finds any.

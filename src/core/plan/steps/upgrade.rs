@@ -5,7 +5,7 @@ use mainstay_resources::{Action, ImageAction};
 use serde_json::json;
 
 use super::{
-    Right, Situation, Step, StepLimits, StepSpec, Words,
+    Right, Situation, Step, StepLimits, StepSpec, Voter, Words,
     image::{self, Change},
     plan::{self, Obstacle, impossible, waits},
 };
@@ -95,9 +95,27 @@ fn plan_switch(
         return impossible(format!("{} cannot be pulled ({reason})", change.to));
     }
     if let Some(why) =
-        height.and_then(|at| situation.fleet.explain_hold_back(policy, &target.facts.uid, at, &change.to))
+        height.and_then(|at| explain_hold_back(&situation.facts.voters, &target.facts.uid, at, &change.to))
     {
         return waits(why);
     }
     Ok(Action { upgrade: Some(change.into_action(step.within, policy)), ..Action::default() })
+}
+
+/// Why the pod `uid` has to keep its release and its data for now. No block comes until most validators have switched,
+/// so one node cannot try the new release first: one goes last instead.
+pub(crate) fn explain_hold_back(voters: &[Voter<'_>], uid: &str, height: u64, image: &str) -> Option<String> {
+    let has_image = |of: &&Voter<'_>| of.policy.node_container(of.pod).is_some_and(|node| node.image == image);
+    let spare = voters.iter().filter(|of| !has_image(of) && of.can_be_held_back);
+    spare
+        .max_by_key(|of| (!of.is_standby, !of.pod.is_serving(), &of.pod.name))
+        .filter(|held| held.pod.uid == uid)?;
+    let has_passed = |of: &Voter<'_>| of.highest_head > Some(height + 1);
+    let others = || voters.iter().filter(|of| of.pod.uid != uid && !of.pod.terminating);
+    let is_proven = if others().any(|of| has_image(&of)) {
+        others().filter(has_image).all(|of| has_passed(of) && of.pod.waiting_reason.is_empty())
+    } else {
+        others().any(has_passed)
+    };
+    (!is_proven).then(|| format!("it is held back with its old data until the others have passed height {height}"))
 }

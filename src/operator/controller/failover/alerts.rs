@@ -86,7 +86,7 @@ pub fn owner(key: &Key) -> String {
     format!("group/{}/{}", key.namespace, key.name)
 }
 
-/// Updates the alerts about a group: one for each signing term and reason.
+/// Updates the alerts about a group: one for each reason. It keeps the signing term of its start in its key.
 pub fn update(
     of: &Controller,
     key: &Key,
@@ -97,7 +97,9 @@ pub fn update(
 ) {
     let now = of.ctx.now();
     let Some(notices) = firing(group, record, status, memory, now) else { return };
-    let notices = if is_foreign(of.ctx.as_ref(), key, group) { Vec::new() } else { notices };
+    let mut notices = if is_foreign(of.ctx.as_ref(), key, group) { Vec::new() } else { notices };
+    let open = of.ctx.notifier.list_open(&owner(key));
+    keep_keys(&mut notices, &open);
     let ended = std::mem::replace(&mut memory.alerts, notices.clone());
     let ended: Vec<_> =
         ended.into_iter().filter(|old| notices.iter().all(|new| new.dedupe_key != old.dedupe_key)).collect();
@@ -111,7 +113,7 @@ pub fn update(
             &owner(key),
             notices.iter().map(alert).collect(),
             Vec::new(),
-            |_, _| false,
+            |_| false,
             timestamp(now.wall),
         );
     };
@@ -121,6 +123,28 @@ pub fn update(
             sync(&[ended, notices.clone()].concat());
         }
         sync(&notices);
+        // Other alerts of a former leader may only not have been found again yet.
+        let silence =
+            open.iter().map(|(key, _)| key).find(|key| find_kind(key) == FailoverAlertKind::Silent.name());
+        if let Some(key) =
+            silence.filter(|_| memory.silent_since.is_none() && memory.signatures.are_on_chain == Some(true))
+            && notices.iter().all(|notice| notice.dedupe_key != *key)
+        {
+            of.ctx.notifier.end(key, timestamp(now.wall));
+        }
+    }
+}
+
+fn find_kind(key: &str) -> &str {
+    key.rsplit('/').next().unwrap_or(key)
+}
+
+/// The failover that ends a problem begins a new signing term first, which is no new problem.
+fn keep_keys(notices: &mut [Notice], open: &[(String, jiff::Timestamp)]) {
+    for notice in notices {
+        if let Some(known) = open.iter().find(|(key, _)| find_kind(key) == find_kind(&notice.dedupe_key)) {
+            (notice.dedupe_key, notice.starts_at) = known.clone();
+        }
     }
 }
 
@@ -285,6 +309,7 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         starts_at: at,
     }
@@ -376,6 +401,17 @@ mod tests {
             },
         );
         assert_eq!(pages, ["", "ArbiterUnreachable", "ArbiterUnreachable", "", "Silent"]);
+    }
+
+    #[test]
+    fn alert_keeps_its_key_in_the_next_signing_term() {
+        let silent = FailoverAlert { kind: FailoverAlertKind::Silent, title: "", text: String::new() };
+        let [first, mut second] =
+            [2, 3].map(|term| [notice(&group(), Some(term), &silent, jiff::Timestamp::UNIX_EPOCH)]);
+        keep_keys(&mut second, &[("failover/hub-1.k/1/NoStandby".into(), first[0].starts_at)]);
+        assert_eq!(second[0].dedupe_key, "failover/hub-1.k/3/Silent");
+        keep_keys(&mut second, &[(first[0].dedupe_key.clone(), first[0].starts_at)]);
+        assert_eq!(second[0].dedupe_key, "failover/hub-1.k/2/Silent");
     }
 
     #[test]

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use mainstay_analysis::incidents::signer::SIGNS_AGAIN;
 use mainstay_core::signal::Mono;
 use mainstay_resources::FailoverGroup;
 use mainstay_signing::{
@@ -66,6 +65,7 @@ pub struct Watched {
     pub(super) signatures: super::signatures::Signatures,
     /// Which former signer still waits for its restart, as a sentence.
     pub(super) not_restarted: Option<String>,
+    pub(super) signs_again_at: Option<u64>,
     /// The group as it was read last. It names the sinks of alerts after the group has become unreadable, or was deleted
     /// without its signer.
     pub(super) group: Option<Arc<FailoverGroup>>,
@@ -73,12 +73,15 @@ pub struct Watched {
 
 impl Watched {
     /// Why the active signer does not sign yet, while the chain is below its floor.
-    pub(super) fn describe_wait_for_floor(&self, head: u64, floor: u64) -> Option<String> {
+    pub(super) fn note_wait_for_floor(&mut self, head: u64, floor: u64) -> Option<String> {
         // The known head is a poll old.
-        (head + 2 < floor && self.signatures.are_on_chain != Some(true)).then(|| {
-            let why = format!("an earlier process may have signed up to {floor}");
-            format!("{SIGNS_AGAIN} {}, because {why}; a failover would not be sooner", floor + 1)
-        })
+        self.signs_again_at =
+            (head + 2 < floor && self.signatures.are_on_chain != Some(true)).then_some(floor + 1);
+        let why = format!("an earlier process may have signed up to {floor}");
+        Some(format!(
+            "it signs again at height {}, because {why}; a failover would not be sooner",
+            self.signs_again_at?
+        ))
     }
 
     /// Updates everything that depends on when a record was seen first.

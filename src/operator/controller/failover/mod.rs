@@ -85,13 +85,14 @@ impl Controller {
             *message = step.text;
         }
         let record = seen.as_ref().and_then(Observation::record);
+        memory.signs_again_at = None;
         if let Some(record) = record {
             let floor = memory.resumes_above.max(record.floor.0);
             ctx.known.signing_floors().insert(key.clone(), (record.term.epoch.0, floor));
             let head =
                 seen.as_ref().and_then(|seen| seen.facts.head).filter(|_| group.spec.handover.gate.is_some());
             if let Ok(Status { state: State::Held, message }) = &mut status
-                && let Some(wait) = head.and_then(|head| memory.describe_wait_for_floor(head.0, floor))
+                && let Some(wait) = head.and_then(|head| memory.note_wait_for_floor(head.0, floor))
             {
                 *message = wait;
             }

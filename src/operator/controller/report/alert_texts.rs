@@ -88,5 +88,6 @@ const fn warning(kind: ConditionType) -> ConditionAlert<'static> {
 pub(super) fn classify(notice: &mut crate::notify::Notice, account: &Account) {
     notice.incident = Some(account.incident.clone()).filter(|id| !id.is_empty());
     notice.is_guess = account.is_guess;
+    notice.has_recovered = account.has_recovered;
     notice.can_wait = account.attention == Attention::Later || account.has_recovered;
 }

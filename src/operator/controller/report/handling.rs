@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_core::{
     health::HealthState,
-    incident::{self, Handling, LONGEST_PATIENCE},
+    incident::{self, Handling, LONGEST_PATIENCE, Outages},
     plan::{
         Decision, Guard, Refusal, Step,
         steps::{acted_at, standby},
@@ -15,7 +15,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{NodeRemediation, Phase, reported::Cause};
 
-use super::{Decided, alerts};
+use super::{Decided, step_alerts};
 use crate::controller::context::Context;
 
 /// A remediation that has not begun to act after this long is no repair (milliseconds).
@@ -37,7 +37,7 @@ pub(super) fn list_handling<'a>(
     snapshot: &PolicySnapshot,
     decided: &'a [Decided<'_>],
     journal: &'a [Arc<NodeRemediation>],
-    is_down: impl Fn(&str) -> bool,
+    outages: &Outages,
     now: Now,
 ) -> BTreeMap<&'a str, Handling> {
     let mut handling = BTreeMap::new();
@@ -64,7 +64,8 @@ pub(super) fn list_handling<'a>(
             ),
         };
     }
-    for entry in journal.iter().filter(|entry| is_down(&entry.spec.target.slot)) {
+    for entry in journal {
+        let Some(outage) = outages.of(&entry.spec.target.slot) else { continue };
         let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
         let is_stuck = entry.phase() == Phase::Pending && now.server.since(Server(created)) > BEGINS_WITHIN;
         let step = Step::of(&entry.spec.action);
@@ -72,7 +73,7 @@ pub(super) fn list_handling<'a>(
             if is_repaired_by_resize(snapshot, entry, now) {
                 handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
             }
-        } else if alerts::has_active_alert(ctx, snapshot, entry, now)
+        } else if step_alerts::is_active(entry, Some(outage))
             || (step == Step::Page && !entry.phase().is_final() && !is_stuck)
         {
             handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);

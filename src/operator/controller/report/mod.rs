@@ -17,6 +17,7 @@ mod refresh;
 mod remediation;
 mod repairs;
 mod rollouts;
+mod step_alerts;
 mod step_texts;
 mod unnoticed;
 mod unreadable;

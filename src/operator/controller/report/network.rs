@@ -78,7 +78,11 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .as_ref()
         .and_then(|head| head.risen_at.as_ref())
         .is_some_and(|at| now.wall.0 - at.0.as_millisecond() < REFRESH);
-    if !flipped && (fresh || snapshot.head.is_none()) {
+    let has_height = |height: u64| known.reference_head.as_ref().filter(|of| of.height.unsigned_abs() == height);
+    // The next process has to know since when the head stands.
+    let has_paused =
+        snapshot.is_pausing && snapshot.head.as_ref().is_some_and(|of| has_height(of.height).is_none());
+    if !flipped && !has_paused && (fresh || snapshot.head.is_none()) {
         return;
     }
     let [upgrade, last_upgrade] = upgrades::status(ctx, snapshot, now);
@@ -89,7 +93,9 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
             .as_ref()
             .map(|head| ReferenceHeadStatus {
                 height: i64::try_from(head.height).unwrap_or(i64::MAX),
-                risen_at: head.rise().map(|at| time(now.wall_of(at))),
+                risen_at: has_height(head.height)
+                    .and_then(|of| of.risen_at.clone())
+                    .or(head.rise().map(|at| time(now.wall_of(at)))),
                 agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
                 of: i32::try_from(head.of).unwrap_or(i32::MAX),
             })

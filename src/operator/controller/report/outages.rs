@@ -1,24 +1,23 @@
 //! Runs the watch over the outages of a policy, and turns its result into alerts and status.
 //!
-//! The leader keeps the outages in memory, and lists them in the status so that the next leader continues their alerts.
+//! Each page about a pod is written here, from the outage that owns it. The next leader continues from `status.history`.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages, signer::is_standby};
 use mainstay_core::{
     health::HealthState,
-    incident::{Extent, Handling, Observations, OtherIncident, Outage, Outages, POLICY_PAGE, Urgency},
+    incident::{
+        Extent, Handling, Observations, OtherIncident, Outage, Outages, POLICY_PAGE, Page,
+        find_start_of_shared_outage,
+    },
     policy::Key,
-    signal::{Mono, Now, Wall},
+    signal::{Mono, Now},
     snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
     IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident,
-    policy::{NodeHealthPolicyStatus, OutageStatus, Role},
+    policy::{NodeHealthPolicyStatus, OutageStatus, PolicyHistory, Role},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
@@ -27,7 +26,7 @@ use super::{
     alerts::{Subject, alert_labels},
     conditions::{NewCondition, time},
     incidents::{Incidents, list_groups},
-    refresh, timestamp,
+    refresh, step_alerts, step_texts, timestamp,
 };
 use crate::{
     cluster,
@@ -52,8 +51,6 @@ pub(super) struct Reviewed {
     pub listed: Vec<OutageStatus>,
     pub incidents: Vec<IncidentStatus>,
     pub paged: Vec<PagedIncident>,
-    /// Of the replicas whose remediation has an alert.
-    pub accounts: BTreeMap<String, Account>,
     pub down: NewCondition,
     pub had_pods: bool,
     pub firing: Vec<Alert>,
@@ -72,7 +69,10 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
         let known = all.remove(&key);
         let known =
             known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
-        let outages = known.map_or_else(|| resume(object.status.as_ref(), now), |(_, outages)| outages);
+        let outages = known
+            .map(|(_, outages)| outages)
+            .or_else(|| Some(Outages::resume(object.status.as_ref()?, now)))
+            .unwrap_or_default();
         all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
     };
     let mut seen = ctx.fleet().observations(snapshot, now.mono);
@@ -151,77 +151,36 @@ fn add_other_policies(
     seen
 }
 
-fn resume(status: Option<&NodeHealthPolicyStatus>, now: Now) -> Outages {
-    let Some(status) = status else { return Outages::default() };
-    let mono = |at: &Time| now.mono_of(Wall(at.0.as_millisecond()));
-    let healthy = ConditionType::Healthy.find(&status.conditions);
-    let had_pods =
-        status.counts.targets > 0 || healthy.is_some_and(|of| of.reason == ConditionReason::PodsLost.name());
-    let mut outages = Outages::resume(had_pods, status.counts.healthy > 0, shared_since(status).map(mono));
-    // An outage of less than a minute is only among the incidents.
-    for incident in status.incidents.iter().filter(|incident| !incident.id.is_empty() && !incident.recovered) {
-        let Some(since) = &incident.since else { continue };
-        for (replica, pod) in incident.replicas.iter().cloned().zip(incident.pods.iter().cloned()) {
-            let (cause, incident) = (incident.cause.clone(), incident.id.clone());
-            let (alert, shared_page, intermittent) = Default::default();
-            outages.resume_outage(
-                &OutageStatus {
-                    replica,
-                    pod,
-                    cause,
-                    since: since.clone(),
-                    alert,
-                    incident,
-                    shared_page,
-                    intermittent,
-                },
-                mono(since),
-                None,
-            );
-        }
-    }
-    for listed in &status.outages {
-        outages.resume_outage(listed, mono(&listed.since), urgency(listed));
-    }
-    outages
-}
-
-/// Earlier versions have no condition `Down`, and sent the alert while `TelemetryLost` was true.
-fn shared_since(status: &NodeHealthPolicyStatus) -> Option<&Time> {
-    let find = |kind: ConditionType| kind.find(&status.conditions);
-    let condition = find(ConditionType::Down).or_else(|| find(ConditionType::TelemetryLost))?;
-    (condition.status == "True").then_some(&condition.last_transition_time)
-}
-
-fn urgency(listed: &OutageStatus) -> Option<Urgency> {
-    [(PAGE, Urgency::Page), (MESSAGE, Urgency::Message)]
-        .into_iter()
-        .find_map(|(word, urgency)| (listed.alert == word).then_some(urgency))
-}
-
-/// Decides what is sent, given the decisions and the remediations.
+/// Decides what is sent, given the decisions and the remediations, and adds the outages to `history`.
 pub(super) fn review(
     ctx: &Context,
     (subject, known): (&Subject, &NodeHealthPolicyStatus),
     snapshot: &PolicySnapshot,
     (decided, journal): (&[Decided<'_>], &[Arc<NodeRemediation>]),
+    history: &mut PolicyHistory,
     now: Now,
 ) -> Reviewed {
     let mut all = ctx.known.outages();
     let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
-    let handling = super::handling::list_handling(
-        ctx,
-        snapshot,
-        decided,
-        journal,
-        |replica| outages.of(replica).is_some(),
-        now,
-    );
+    for entry in journal {
+        if outages
+            .of(&entry.spec.target.slot)
+            .is_some_and(|of| step_alerts::asks_for_page(entry, snapshot, of, now))
+        {
+            outages.request_page(&entry.spec.target.slot, entry.metadata.name.as_deref().unwrap_or_default());
+        }
+    }
+    outages.take_over_pages(|name| journal.iter().all(|entry| entry.metadata.name.as_deref() != Some(name)));
+    let handling = super::handling::list_handling(ctx, snapshot, decided, journal, outages, now);
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
     outages.note_cover(&of_others, now.mono);
     let next = outages.review(snapshot, snapshot.policy.pages(), of_replica, now.mono);
+    outages.store(history, now);
+    for incident in outages.take_ended_incidents() {
+        super::remediation::send_summary(ctx, &incident, journal, now);
+    }
 
     let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
     let has_sink = !ctx.sinks_of(policy).is_empty();
@@ -253,13 +212,6 @@ pub(super) fn review(
         alert_texts::classify(&mut alert.notice, account);
         alert
     };
-    let with_steps = journal.iter().map(|entry| entry.spec.target.slot.as_str());
-    let alerted: BTreeSet<_> =
-        with_steps.filter(|replica| matches!(of_replica(replica), Handling::Alerted)).collect();
-    let accounts =
-        alerted.into_iter().filter_map(|of| Some((of.to_owned(), described.describe_replica(of, &paged)?)));
-    let accounts = accounts.collect();
-
     let lasting = list_lasting(outages, now);
     let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
     let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
@@ -271,6 +223,21 @@ pub(super) fn review(
     let mut over: Vec<_> = known.outages.iter().filter_map(|listed| alert(subject, listed)).collect();
     listed.truncate(MOST_LISTED);
 
+    for entry in journal {
+        let outage = outages.of(&entry.spec.target.slot);
+        let Some(mut alert) = step_alerts::find_alert(entry, &policy.sinks) else { continue };
+        if !step_alerts::is_active(entry, outage) {
+            over.extend(outage.is_none().then_some(alert));
+        } else if firing.iter().all(|other| other.notice.dedupe_key != alert.notice.dedupe_key) {
+            // The author of a request chooses its sinks, and may have no right to read logs.
+            alert.notice.quote = outage.filter(|_| !entry.spec.by_hand()).and_then(quote_log);
+            if let Some(account) = described.describe_replica(&entry.spec.target.slot, &paged) {
+                step_texts::write(&mut alert.notice, entry, &account, timestamp(now.wall));
+            }
+            firing.push(alert);
+        }
+    }
+
     let shared = outages.shared();
     let (reason, title) = describe_extent(shared.map(|shared| shared.extent));
     let about_policy =
@@ -278,7 +245,7 @@ pub(super) fn review(
     for (key, page) in outages.shared_pages() {
         let mut alert = about_policy(key, timestamp(now.wall_of(page.since)), Some(page.diagnosis.cause));
         let has_it =
-            |replica: &String| outages.of(replica).is_some_and(|outage| outage.shared_page.as_ref() == Some(key));
+            |replica: &String| outages.of(replica).is_some_and(|outage| outage.page.shared_key() == Some(key));
         let mut own = incidents
             .iter()
             .filter(|incident| incident.replicas.is_empty() || incident.replicas.iter().any(has_it));
@@ -302,11 +269,15 @@ pub(super) fn review(
     over.extend(with_shared_page.map(|listed| about_policy(&listed.shared_page, listed.since.0, None)));
     // Earlier releases list no shared pages, and a policy without pods has no outages.
     let is_unlisted = known.outages.iter().all(|listed| listed.incident.is_empty());
-    over.extend(shared_since(known).filter(|_| is_unlisted).map(|since| about_policy(POLICY_PAGE, since.0, None)));
+    over.extend(
+        find_start_of_shared_outage(known)
+            .filter(|_| is_unlisted)
+            .map(|since| about_policy(POLICY_PAGE, since.0, None)),
+    );
     over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
-    Reviewed { listed, incidents, paged, accounts, down, had_pods: outages.had_pods(), firing, over, next }
+    Reviewed { listed, incidents, paged, down, had_pods: outages.had_pods(), firing, over, next }
 }
 
 /// The policy that pages first may be the one that has lost least.
@@ -333,10 +304,8 @@ fn list_lasting(outages: &Outages, now: Now) -> Vec<(&str, &Outage)> {
     let mut lasting: Vec<_> = outages.all().collect();
     let lasts =
         |outage: &Outage| (outage.fails() || outage.flaps()) && now.mono.since(outage.since) >= LISTED_AFTER;
-    lasting.retain(|(_, outage)| outage.is_paged() || outage.urgency.is_some() || lasts(outage));
-    lasting.sort_by_key(|(_, outage)| {
-        (outage.urgency != Some(Urgency::Page), outage.urgency.is_none(), !outage.is_paged())
-    });
+    lasting.retain(|(_, outage)| outage.page != Page::NotDue || lasts(outage));
+    lasting.sort_by_key(|(_, outage)| (outage.page != Page::Own, outage.page != Page::Notice, !outage.is_paged()));
     lasting
 }
 
@@ -361,23 +330,24 @@ fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now
         replica: replica.to_owned(),
         pod: outage.pod.clone(),
         incident: outage.incident.clone(),
-        shared_page: outage.shared_page.clone().unwrap_or_default(),
+        shared_page: outage.page.shared_key().unwrap_or_default().to_owned(),
         intermittent: outage.flaps(),
         cause: diagnosis.cause.name().to_owned(),
         since: known.outages.iter().find(is_same).map_or_else(|| since.clone(), |of| of.since.clone()),
-        alert: match outage.urgency {
-            None => "",
-            Some(Urgency::Message) => MESSAGE,
-            Some(Urgency::Page) => PAGE,
+        alert: match outage.page {
+            Page::NotDue | Page::OfStep(_) | Page::Shared(_) => "",
+            Page::Notice => MESSAGE,
+            Page::Own => PAGE,
         }
         .to_owned(),
     }
 }
 
 fn alert(subject: &Subject, listed: &OutageStatus) -> Option<Alert> {
-    let (kind, severity) = match urgency(listed)? {
-        Urgency::Page => ("outage", Severity::Page),
-        Urgency::Message => ("progress", Severity::Notify),
+    let (kind, severity) = match listed.alert.as_str() {
+        PAGE => ("outage", Severity::Page),
+        MESSAGE => ("progress", Severity::Notify),
+        _ => return None,
     };
     let key = format!("{}/{kind}", listed.replica);
     let Alert { sinks, mut notice } =

@@ -1,6 +1,6 @@
 //! The status of a policy and its alerts.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
@@ -108,7 +108,7 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
         until: None,
         holding: Vec::new(),
         stopped_sequencer: decided.target.is_stopped_sequencer,
-        lost_time: i32::try_from(decided.target.lost_time / 1_000)
+        lost_time: i32::try_from(decided.target.lost_time.as_secs())
             .ok()
             .filter(|seconds| *seconds > 0)
             .map(|seconds| LostTime { seconds, until: time(now.wall) }),
@@ -116,7 +116,7 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
     match &decided.decision {
         Decision::Nothing => {
             if decided.acting {
-                let next = if decided.asked { "an answer to its approval request" } else { "under way" };
+                let next = if decided.asked { TargetStatus::AWAITS_APPROVAL } else { TargetStatus::UNDER_WAY };
                 next.clone_into(&mut status.next);
             }
         }
@@ -176,7 +176,9 @@ pub async fn policy(
         target.since = before.map_or(&target.since, |before| &before.since).clone();
     }
     let subject = Subject::of_policy(ctx, object);
-    let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), now);
+    let mut history = ctx.fleet().store_history(&Key::of(policy), now).unwrap_or_default();
+    let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), &mut history, now);
+    history.recurring = unnoticed::list_recurring(snapshot, known.history.as_ref());
     let (limited, protection) = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
     let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
@@ -186,7 +188,7 @@ pub async fn policy(
         .into_iter()
         .chain([limited])
         .chain(port_mismatch(ctx, object, policy))
-        .chain(unnoticed::conditions(ctx, snapshot, &known.conditions, now.mono))
+        .chain(unnoticed::conditions(ctx, snapshot, (&known.conditions, &history.recurring), now.mono))
         .chain(super::double_signed(ctx, &object.metadata, &known.conditions))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
@@ -200,9 +202,8 @@ pub async fn policy(
         (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
         next.protection = protection;
         next.learned_ports = ports::list_learned(ctx, object, policy);
-        let mut fleet = ctx.fleet();
-        // The first report of a process may come before its sync has seen the status.
-        fleet.resume_policy(&Key::of(policy), &known, ctx.now());
+        next.history = Some(history);
+        let fleet = ctx.fleet();
         next.signers = fleet.list_signers(&Key::of(policy));
         next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
         next.replicas = fleet.list_records(&Key::of(policy));
@@ -220,13 +221,23 @@ pub async fn policy(
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
     let (firing, over) =
         subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &list_alerted_conditions(object), now);
+    ctx.notifier.end(&subject.key(ConditionType::Invalid.name()), super::timestamp(now.wall));
     let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
-    alerts::of_policy(ctx, snapshot, journal, standing, &reviewed.accounts, now).await;
+    alerts::of_policy(ctx, snapshot, journal, standing, now).await;
     let written_at = ctx.known.written_at().get(&Key::of(policy)).copied();
-    if refresh::is_due(&next, &known, written_at.map_or(u64::MAX, |at| now.mono.since(at))) {
+    let pace = refresh::Pace {
+        history: ctx.fleet().find_interval_of_history(&Key::of(policy), now.mono),
+        has_measurements: snapshot.targets.iter().any(refresh::has_measurements),
+    };
+    if refresh::is_due(&next, &known, written_at.map_or(Duration::MAX, |at| now.mono.time_since(at)), pace) {
         super::writer::submit_policy(ctx, object, next);
     }
-    reviewed.next.map(|at| at.since(now.mono))
+    reviewed
+        .next
+        .into_iter()
+        .chain(pace.history.map(|every| now.mono.after(every)))
+        .min()
+        .map(|at| at.since(now.mono))
 }
 
 /// The CRD of an earlier release refuses a status with causes and outages, and then gets one without them.
@@ -236,7 +247,7 @@ pub(super) async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut s
         return;
     }
     let whole = status.clone();
-    (status.outages, status.answered_before, status.learned_ports) = Default::default();
+    (status.outages, status.answered_before, status.learned_ports, status.history) = Default::default();
     (status.incidents, status.paged_incidents) =
         (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
     (status.signers, status.replicas) =
@@ -469,6 +480,7 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         expected_duties: known.expected_duties,
         replicas: known.replicas,
         former_images: known.former_images,
+        history: known.history,
         ..NodeHealthPolicyStatus::default()
     };
     super::writer::submit_policy(ctx, object, next);
@@ -478,7 +490,7 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
 fn find_problem(stores: &Stores, object: &NodeHealthPolicy) -> Option<String> {
     let name = &object.spec.network;
     if stores.lacks_network(name) {
-        return Some(describe_missing_network(name));
+        return Some(format!("network {name} does not exist: create it, or write the name of one that does"));
     }
     match stores.networks.get("", name).and_then(|network| validate_network(&network).ok()) {
         Some(network) => validate(object, &network).err().map(|problem| problem.to_string()),
@@ -486,13 +498,9 @@ fn find_problem(stores: &Stores, object: &NodeHealthPolicy) -> Option<String> {
     }
 }
 
-fn describe_missing_network(name: &str) -> String {
-    format!("network {name} does not exist: create it, or write the name of one that does")
-}
-
-/// The conditions of a stored policy that may have had an alert. One without a network has none, and so no alert to end.
+/// The conditions whose alerts have to be ended even if no process has stored them. A policy without a network is invalid
+/// too, and has no alert.
 fn list_alerted_conditions(object: &NodeHealthPolicy) -> Vec<Condition> {
-    let without_alert = describe_missing_network(&object.spec.network);
     let conditions = object.status.iter().flat_map(|status| &status.conditions);
-    conditions.filter(|condition| condition.message != without_alert).cloned().collect()
+    conditions.filter(|condition| condition.type_ != ConditionType::Invalid.name()).cloned().collect()
 }

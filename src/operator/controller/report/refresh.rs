@@ -1,36 +1,81 @@
 //! Keeps the numbers in a status current, without a write for each of their changes, and with none because time has passed.
 
-use mainstay_core::{health::HealthState, plan::Step};
+use std::{collections::BTreeSet, time::Duration};
+
+use mainstay_core::{health::HealthState, incident::is_young, plan::Step, snapshot::TargetSnapshot};
 use mainstay_resources::{
-    IncidentStatus, Time, policy::NodeHealthPolicyStatus, policy::TargetStatus, reported::ConditionType,
+    IncidentStatus, Time,
+    policy::{NodeHealthPolicyStatus, PolicyHistory, StoredOutage, TargetStatus},
+    reported::ConditionType,
 };
 
-/// With the longest time between two reconciles, evidence is at most 45 s old (milliseconds).
-const DURING_AN_INCIDENT: u64 = 15_000;
+/// With the longest time between two reconciles, evidence is at most 45 s old.
+const DURING_AN_INCIDENT: Duration = Duration::from_secs(15);
+/// With the same, a history that a step or a page waits for is never too old for the next leader.
+const WHILE_WAITING: Duration = Duration::from_secs(45);
 /// A warning may last for weeks.
-const OTHERWISE: u64 = 300_000;
+const OTHERWISE: Duration = Duration::from_secs(300);
 
-/// Whether to write a status that was last written `age` milliseconds ago.
-pub(super) fn is_due(next: &NodeHealthPolicyStatus, known: &NodeHealthPolicyStatus, age: u64) -> bool {
-    let differs = |reduce: fn(NodeHealthPolicyStatus) -> NodeHealthPolicyStatus| {
-        reduce(next.clone()) != reduce(known.clone())
-    };
-    next != known
-        && (differs(remove_numbers)
-            || (age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT }
-                && differs(remove_ages))
-            || next.targets.iter().any(|target| is_lost_time_due(target, age))
-            || (age >= OTHERWISE && next.replicas != known.replicas))
+/// What makes a status worth writing although only its numbers differ.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Pace {
+    /// How often the history has to be written, if it has to.
+    pub history: Option<Duration>,
+    pub has_measurements: bool,
 }
 
-/// The next leader continues the wait for a step from `lostTime`, if that is recent.
-fn is_lost_time_due(target: &TargetStatus, age: u64) -> bool {
-    let (is_suspect, has_next_step) = (
-        target.verdict == HealthState::Suspect.name(),
-        !target.next.is_empty() && target.next != Step::Page.name(),
-    );
-    target.lost_time.is_some()
-        && ((is_suspect && age >= DURING_AN_INCIDENT) || (has_next_step && age >= 3 * DURING_AN_INCIDENT))
+/// Whether the numbers in the texts about it may change otherwise than with the clock.
+pub(super) fn has_measurements(target: &TargetSnapshot) -> bool {
+    let (facts, health) = (&target.facts, &target.facts.health);
+    facts.syncing || !facts.triggers.is_empty() || !(health.findings.is_empty() || health.is_a_silence())
+}
+
+/// Whether to write a status that was last written `age` ago.
+pub(super) fn is_due(
+    next: &NodeHealthPolicyStatus,
+    known: &NodeHealthPolicyStatus,
+    age: Duration,
+    pace: Pace,
+) -> bool {
+    let differs = |clear| reduce(next.clone(), clear) != reduce(known.clone(), clear);
+    let list_next_times =
+        |of: &NodeHealthPolicyStatus| of.incidents.iter().map(|of| of.next_at.clone()).collect::<Vec<_>>();
+    let are_numbers_due = age >= if next.incidents.is_empty() { OTHERWISE } else { DURING_AN_INCIDENT };
+    differs(remove_quantities)
+        || (are_numbers_due
+            && (list_next_times(next) != list_next_times(known) || (pace.has_measurements && differs(|_| ()))))
+        || (age >= OTHERWISE && next.replicas != known.replicas)
+        || next.history.as_ref().is_some_and(|history| {
+            known.history.as_ref().is_none_or(|known| has_news(history, known))
+                || pace.history.is_some_and(|every| age >= every)
+                || next.targets.iter().any(|target| is_wait_due(target, age))
+                || (age >= WHILE_WAITING && history.outages.iter().any(|of| of.page.is_empty() && is_young(of)))
+        })
+}
+
+/// The next leader continues the wait for a step from what is stored.
+fn is_wait_due(target: &TargetStatus, age: Duration) -> bool {
+    let has_next_step = !target.next.is_empty() && target.next != Step::Page.name();
+    let is_suspect = target.verdict == HealthState::Suspect.name();
+    (is_suspect && age >= DURING_AN_INCIDENT && target.lost_time.is_some())
+        || ((is_suspect || has_next_step) && age >= WHILE_WAITING)
+}
+
+/// Whether the next leader would lack more than some time. What has only been forgotten is not worth a write.
+fn has_news(next: &PolicyHistory, known: &PolicyHistory) -> bool {
+    fn outline(of: &StoredOutage) -> [&str; 7] {
+        [&of.replica, &of.incident, &of.state, &of.cause, &of.page, &of.page_of, &of.repeats]
+    }
+    fn list_facts(history: &PolicyHistory) -> BTreeSet<impl Ord> {
+        let facts = history.replicas.iter().map(|of| {
+            let pod = of.pod.as_ref().map(|pod| (&pod.uid, pod.restarts, pod.has_worked));
+            (&of.replica, of.key.as_ref().map(|key| &key.address), of.idle_client, &of.memory_kills, pod)
+        });
+        facts.collect()
+    }
+    next.outages.iter().map(outline).ne(known.outages.iter().map(outline))
+        || next.recurring != known.recurring
+        || !list_facts(next).is_subset(&list_facts(known))
 }
 
 /// The two clocks are read one after the other, so the same instant may fall into another second; and estimates waver.
@@ -52,43 +97,22 @@ pub(super) fn keep_times(incidents: &mut [IncidentStatus], known: &[IncidentStat
     }
 }
 
-fn remove_numbers(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus {
-    status.targets.iter_mut().for_each(|target| target.lost_time = None);
-    status.incidents.iter_mut().for_each(|incident| incident.next_at = None);
-    reduce(status, |text| {
-        *text =
-            text.split(' ').filter(|word| !word.contains(char::is_numeric) && !is_unit_of_time(word)).collect();
-    })
-}
-
-/// A reader finds how long something has lasted by its `since`.
-fn remove_ages(mut status: NodeHealthPolicyStatus) -> NodeHealthPolicyStatus {
-    // The next leader continues the record of a pod that fails now and then.
-    let is_intermittent = |pod: &str| status.outages.iter().any(|outage| outage.pod == pod && outage.intermittent);
-    status
-        .targets
-        .iter_mut()
-        .filter(|target| !is_intermittent(&target.pod))
-        .for_each(|target| target.lost_time = None);
-    reduce(status, |text| {
-        let with_next = text.split(' ').zip(text.split(' ').skip(1).chain([""]));
-        *text = with_next
-            .filter(|(word, next)| !is_unit_of_time(word) && !is_unit_of_time(next))
-            .map(|(word, _)| word)
-            .collect();
-    })
-}
-
-fn is_unit_of_time(word: &str) -> bool {
-    ["s", "min", "h", "d", "day", "days"]
-        .contains(&word.trim_end_matches(|sign: char| sign.is_ascii_punctuation()))
+/// Each number, and the word after it.
+fn remove_quantities(text: &mut String) {
+    let has_number = |word: &str| word.contains(char::is_numeric);
+    let with_former = text.split(' ').zip(std::iter::once("").chain(text.split(' ')));
+    *text = with_former
+        .filter(|(word, former)| !has_number(word) && !has_number(former))
+        .map(|(word, _)| word)
+        .collect();
 }
 
 /// Without the times that move with the clock, and with each sentence changed by `clear`.
 fn reduce(mut status: NodeHealthPolicyStatus, clear: fn(&mut String)) -> NodeHealthPolicyStatus {
+    status.history = None;
     for target in &mut status.targets {
         [&mut target.evidence, &mut target.cause_message, &mut target.guard_message].into_iter().for_each(clear);
-        target.until = None;
+        (target.until, target.lost_time) = (None, None);
         for guard in &mut target.holding {
             clear(&mut guard.message);
             guard.until = None;
@@ -100,7 +124,7 @@ fn reduce(mut status: NodeHealthPolicyStatus, clear: fn(&mut String)) -> NodeHea
     for incident in &mut status.incidents {
         let IncidentStatus { effect, cause_message, next, .. } = incident;
         [effect, cause_message, next].into_iter().for_each(clear);
-        incident.observed_at = None;
+        (incident.observed_at, incident.next_at) = (None, None);
     }
     let down = status.conditions.iter_mut().filter(|of| of.type_ == ConditionType::Down.name());
     down.for_each(|condition| clear(&mut condition.message));
@@ -117,8 +141,12 @@ mod tests {
     fn new_words_are_written_at_once_and_new_numbers_after_a_while() {
         let status = |effect: &str| serde_json::from_value(json!({"incidents": [{"effect": effect}]})).unwrap();
         let known = status("a is 5 blocks behind");
-        assert!(!is_due(&status("a is 9 blocks behind"), &known, 2_000));
-        assert!(is_due(&status("a is 9 blocks behind"), &known, 30_000));
-        assert!(is_due(&status("a is down"), &known, 0));
+        let is_due = |effect, seconds, has_measurements| {
+            is_due(&status(effect), &known, Duration::from_secs(seconds), Pace { history: None, has_measurements })
+        };
+        assert!(!is_due("a is 9 blocks behind", 2, true));
+        assert!(is_due("a is 9 blocks behind", 30, true));
+        assert!(!is_due("a is 9 blocks behind", 3_600, false));
+        assert!(is_due("a is down", 0, false));
     }
 }

@@ -1,12 +1,15 @@
 //! The status, Events, metrics and notices of a remediation.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Arc};
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::Resource;
 use mainstay_core::{
-    plan::{Step, steps::Verification},
+    plan::{
+        Step,
+        steps::{Verification, acted_at},
+    },
     remediation::Entry,
     signal::{Now, Server, text::line},
 };
@@ -17,6 +20,7 @@ use super::alert_labels;
 use super::writer::{Report, Subject};
 use crate::{
     cluster::event::Note,
+    config::Messages,
     controller::context::Context,
     server::{ActionResult, Stage},
 };
@@ -126,7 +130,13 @@ pub(super) fn uid(object: &NodeRemediation) -> String {
 /// Sends a message about each accepted action and each end. An end that needs a person has an alert: see [`super::step_texts::unverified`].
 fn send_message(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
     let spec = &object.spec;
-    let sinks = sinks(ctx, object);
+    let mut sinks = sinks(ctx, object);
+    // A step outside of an incident, and one that a person has to take, is in no summary.
+    let is_reported_to_all = entry.phase.is_final()
+        && (entry.phase == Phase::DryRun || (object.incident().is_none() && spec.action.rejoin.is_none()));
+    if !is_reported_to_all {
+        sinks = ctx.notifier.select(sinks, Messages::PerStep);
+    }
     if sinks.is_empty() || spec.action.page.is_some() || entry.reason == RemediationReason::Unverified.name() {
         return;
     }
@@ -137,6 +147,20 @@ fn send_message(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now
     let notice = super::step_texts::message(ctx, object, super::timestamp(now.wall));
     // Not awaited: the notifier retries by itself.
     drop(ctx.notifier.send(&sinks, notice));
+}
+
+/// Sends one message about an incident that has ended without a page, if a step was taken in it.
+pub(super) fn send_summary(ctx: &Context, incident: &str, journal: &[Arc<NodeRemediation>], now: Now) {
+    let is_taken = |entry: &&NodeRemediation| entry.incident() == Some(incident) && acted_at(entry).is_some();
+    let mut steps: Vec<_> = journal.iter().map(AsRef::as_ref).filter(is_taken).collect();
+    steps.sort_by_key(|entry| acted_at(entry));
+    let Some(last) = steps.iter().rfind(|of| !Step::of(&of.spec.action).is_a_rotation()).or(steps.last()) else {
+        return;
+    };
+    let sinks = ctx.notifier.select(sinks(ctx, last), Messages::PerIncident);
+    if !sinks.is_empty() {
+        drop(ctx.notifier.send(&sinks, super::step_texts::summary(last, &steps, super::timestamp(now.wall))));
+    }
 }
 
 /// Logs a step that has a new journal entry and will be taken.

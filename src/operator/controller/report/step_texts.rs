@@ -1,5 +1,7 @@
 //! The alerts and messages about remediations.
 
+use std::collections::BTreeSet;
+
 use jiff::Timestamp;
 use mainstay_analysis::incidents::{Account, History, StepState, TakenStep};
 use mainstay_core::{
@@ -88,14 +90,33 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         severity: Severity::Notify,
         title,
         text: account.to_text(now) + &add_change(object),
-        cause: find_cause(object),
         incident: object.incident().map(Into::into),
-        can_wait: false,
         is_guess: account.is_guess,
-        other_policies: Vec::new(),
-        quote: None,
-        labels: labels(object),
         starts_at: now,
+        ..describe_subject(object)
+    }
+}
+
+/// The message about an incident that has ended without a page. `last`: the step that ended it.
+pub(super) fn summary(last: &NodeRemediation, steps: &[&NodeRemediation], now: Timestamp) -> Notice {
+    let mut account = History::describe_step(last, steps.iter().copied()).account;
+    account.done = steps.iter().map(|entry| TakenStep::of(entry)).collect();
+    let (step, incident) = (TakenStep::of(last), last.incident().unwrap_or_default());
+    let replicas: BTreeSet<_> = steps.iter().map(|entry| &entry.spec.target.slot).collect();
+    let subject = match replicas.len() {
+        1 => format!("{} works", step.pod),
+        count => format!("{count} pods of policy {} work", last.spec.policy.name),
+    };
+    let cause = account.name_cause().map(|cause| format!(" ({cause})")).unwrap_or_default();
+    Notice {
+        dedupe_key: format!("{}/{incident}/summary", last.spec.policy.uid),
+        severity: Severity::Notify,
+        title: format!("{subject} again: {}{cause}", step.summarize()),
+        text: account.to_text(now),
+        incident: Some(incident.into()),
+        is_guess: account.is_guess,
+        starts_at: now,
+        ..describe_subject(last)
     }
 }
 
@@ -104,6 +125,7 @@ pub(super) fn write(notice: &mut Notice, object: &NodeRemediation, account: &Acc
     let (spec, namespace) = (&object.spec, object.metadata.namespace.as_deref().unwrap_or_default());
     let text = super::alert_texts::describe(account, namespace, &spec.policy.name, now);
     super::alert_texts::classify(notice, account);
+    notice.cause = account.cause.or(notice.cause);
     (notice.title, notice.text) = match &spec.action.page {
         // Without a recorded decision, its own text is all that is known.
         Some(page) if spec.by_hand() || account.evidence.is_empty() => {
@@ -141,11 +163,10 @@ fn find_cause(object: &NodeRemediation) -> Option<mainstay_resources::reported::
     RecordedEvidence::of(&object.spec.decision).diagnosis.map(|diagnosis| diagnosis.cause)
 }
 
-/// With the words of the recorded decision.
-fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Alert {
-    let began = object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
-    let mut notice = Notice {
-        dedupe_key,
+/// A page without key and words.
+fn describe_subject(object: &NodeRemediation) -> Notice {
+    Notice {
+        dedupe_key: String::new(),
         severity: Severity::Page,
         title: String::new(),
         text: String::new(),
@@ -154,10 +175,17 @@ fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Aler
         can_wait: false,
         is_guess: false,
         other_policies: Vec::new(),
+        has_recovered: false,
         quote: None,
         labels: labels(object),
-        starts_at: began,
-    };
+        starts_at: object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0),
+    }
+}
+
+/// With the words of the recorded decision.
+fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Alert {
+    let mut notice = Notice { dedupe_key, ..describe_subject(object) };
+    let began = notice.starts_at;
     write(&mut notice, object, &History::describe_step(object, []).account, began);
     Alert { sinks: sinks.to_vec(), notice }
 }

@@ -1,15 +1,20 @@
 //! What is wrong with targets that count as healthy, and so have no outage. Each condition exists only while it is true,
 //! and has an alert when it lasts.
 
+use std::collections::BTreeSet;
+
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     health::HealthState,
     incident::LONGEST_PATIENCE,
     policy::Key,
     signal::{Mono, Signal},
-    snapshot::{PolicySnapshot, RECURRING},
+    snapshot::{PolicySnapshot, RECURRING, TargetSnapshot},
 };
-use mainstay_resources::reported::{ConditionReason, ConditionType};
+use mainstay_resources::{
+    policy::PolicyHistory,
+    reported::{ConditionReason, ConditionType},
+};
 
 use super::conditions::{NewCondition, listed};
 use crate::controller::{commits, context::Context, observation::list_members};
@@ -17,7 +22,7 @@ use crate::controller::{commits, context::Context, observation::list_members};
 pub(super) fn conditions(
     ctx: &Context,
     snapshot: &PolicySnapshot,
-    known: &[Condition],
+    (known, recurring): (&[Condition], &[String]),
     now: Mono,
 ) -> impl Iterator<Item = NewCondition> + use<> {
     // Only a healthy target shows whether its signal is back. Otherwise each timeout and each new process would postpone the alert.
@@ -39,7 +44,11 @@ pub(super) fn conditions(
             ConditionReason::ReadFailed,
             describe_unchecked_signatures(ctx, snapshot, now).or_else(|| kept(ConditionType::SignaturesUnknown)),
         ),
-        (ConditionType::Recurring, ConditionReason::FaultReturns, describe_recurring_faults(snapshot, known)),
+        (
+            ConditionType::Recurring,
+            ConditionReason::FaultReturns,
+            describe_recurring_faults(snapshot, recurring, known),
+        ),
         (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
     ];
     all.into_iter().filter_map(|(kind, reason, message)| {
@@ -48,29 +57,40 @@ pub(super) fn conditions(
 }
 
 /// A replica stays in it until a day has passed without a repair, so that its alert does not end and begin again.
-fn describe_recurring_faults(snapshot: &PolicySnapshot, known: &[Condition]) -> Option<String> {
-    let before = ConditionType::Recurring.find_true(known).map_or("", |condition| &condition.message);
-    let replicas = snapshot.targets.iter().filter_map(|target| {
-        let recurrence = target.recurrence.as_ref()?;
-        let subject = format!("replica {} ", target.facts.slot);
-        (recurrence.repairs >= RECURRING || before.contains(&subject)).then(|| {
-            let count =
-                if recurrence.repairs == 1 { "once".to_owned() } else { format!("{} times", recurrence.repairs) };
-            let change = recurrence.change.as_ref().map(|change| format!(", and never before {change}"));
-            (
-                &target.facts.slot,
-                format!("{subject}was repaired {count} within a day{}", change.unwrap_or_default()),
-            )
-        })
-    });
-    let Some(list) = listed(replicas.collect::<std::collections::BTreeMap<_, _>>().into_values()) else {
-        // During a restart, the replica has no pod.
-        let is_there =
-            snapshot.targets.iter().any(|target| before.contains(&format!("replica {} ", target.facts.slot)));
-        return (!before.is_empty() && !is_there && !snapshot.results.is_empty()).then(|| before.to_owned());
+pub(super) fn list_recurring(snapshot: &PolicySnapshot, known: Option<&PolicyHistory>) -> Vec<String> {
+    let before = known.map_or(&[][..], |history| &history.recurring);
+    let recurs = |target: &&TargetSnapshot| {
+        target.recurrence.as_ref().is_some_and(|of| of.repairs >= RECURRING || before.contains(&target.facts.slot))
     };
+    // During a restart, the replica has no pod.
+    let is_away = |replica: &&String| {
+        !snapshot.results.is_empty() && snapshot.targets.iter().all(|target| target.facts.slot != **replica)
+    };
+    let present = snapshot.targets.iter().filter(recurs).map(|target| &target.facts.slot);
+    let all: BTreeSet<_> = present.chain(before.iter().filter(is_away)).collect();
+    all.into_iter().cloned().collect()
+}
 
-    Some(format!("{list}. What to do: it can wait; look for the cause in its logs and in what has changed"))
+fn describe_recurring_faults(
+    snapshot: &PolicySnapshot,
+    recurring: &[String],
+    known: &[Condition],
+) -> Option<String> {
+    let describe = |replica: &String| {
+        let mut pods = snapshot.targets.iter().filter(|target| target.facts.slot == *replica);
+        let recurrence = pods.find_map(|target| target.recurrence.as_ref())?;
+        let count =
+            if recurrence.repairs == 1 { "once".to_owned() } else { format!("{} times", recurrence.repairs) };
+        let change = recurrence.change.as_ref().map(|change| format!(", and never before {change}"));
+        Some(format!("replica {replica} was repaired {count} within a day{}", change.unwrap_or_default()))
+    };
+    let before =
+        || Some(ConditionType::Recurring.find_true(known).filter(|_| !recurring.is_empty())?.message.clone());
+    listed(recurring.iter().filter_map(describe))
+        .map(|list| {
+            format!("{list}. What to do: it can wait; look for the cause in its logs and in what has changed")
+        })
+        .or_else(before)
 }
 
 fn backlog(snapshot: &PolicySnapshot) -> Option<String> {

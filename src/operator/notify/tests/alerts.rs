@@ -16,13 +16,7 @@ fn alert(key: &str) -> Alert {
 }
 
 fn sync(notifier: &Notifier, keys: &[&str]) {
-    notifier.sync(
-        "owner",
-        keys.iter().map(|key| alert(key)).collect(),
-        vec![],
-        |_, _| false,
-        Timestamp::UNIX_EPOCH,
-    );
+    notifier.sync("owner", keys.iter().map(|key| alert(key)).collect(), vec![], |_| false, Timestamp::UNIX_EPOCH);
 }
 
 fn firing(sink: &Script) -> usize {
@@ -107,7 +101,7 @@ async fn end_is_sent_only_if_the_sink_may_have_the_alert() {
 async fn alerts_of_a_former_leader_are_ended_when_over() {
     let (sink, at) = (Script::default(), Timestamp::UNIX_EPOCH);
     let notifier = sink.notifier();
-    notifier.sync("owner", vec![alert("stands")], vec![alert("over")], |_, _| false, at);
+    notifier.sync("owner", vec![alert("stands")], vec![alert("over")], |_| false, at);
     sleep(Duration::from_secs(1)).await;
     let posts: BTreeSet<_> = sink.posts().into_iter().map(|(key, firing, _)| (key, firing)).collect();
     assert_eq!(posts, BTreeSet::from([("stands".to_owned(), true), ("over".to_owned(), false)]));
@@ -126,7 +120,7 @@ async fn sync_keeps_other_owners_and_undecided_alerts() {
     drop(notifier.fire("owner", alert("being-sent")));
     sleep(Duration::from_secs(1)).await;
     notifier.end_all("another owner", at);
-    notifier.sync("owner", vec![], vec![], |key, _| key == "being-sent", at);
+    notifier.sync("owner", vec![], vec![], |key| key == "being-sent", at);
     sleep(Duration::from_secs(1)).await;
     let ended: Vec<_> = sink.posts().into_iter().filter(|(_, firing, _)| !firing).map(|(key, ..)| key).collect();
     assert_eq!(ended, ["k"]);

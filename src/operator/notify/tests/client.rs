@@ -311,6 +311,7 @@ pub fn for_all(sink: Sink) -> NamedSink {
         min_severity: Severity::Heartbeat,
         can_wait: None,
         logs: false,
+        messages: crate::config::Messages::PerStep,
         reminders: None,
         proxy: None,
     }

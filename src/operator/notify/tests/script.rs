@@ -68,6 +68,7 @@ pub fn notifier<const N: usize>(scripts: [(&str, &Script); N]) -> Notifier {
     let pacing = Pacing {
         repeat: Duration::from_secs(60),
         expires_after: Duration::from_secs(240),
+        deduplicates: false,
         repeat_end_for: Duration::from_secs(300),
         batch: 1,
         spacing: Duration::ZERO,

@@ -14,7 +14,7 @@ use crate::{
 };
 
 fn has_first_block(situation: &Situation<'_>, pod: &PodView) -> Option<bool> {
-    situation.fleet.find_record(&situation.snapshot.policy, pod)?.has_first_block
+    situation.facts.find_record(&situation.snapshot.policy, pod)?.has_first_block
 }
 
 /// Refuses a source that starts from a recent state.

@@ -47,7 +47,7 @@ fn brings_new_data(action: &ResyncAction) -> bool {
 }
 
 fn has_recovered_since(situation: &Situation<'_>, (policy, pod): Replica<'_>, entry: &NodeRemediation) -> bool {
-    let worked_at = situation.fleet.find_record(policy, pod).and_then(|record| record.worked_at.as_ref());
+    let worked_at = situation.facts.find_record(policy, pod).and_then(|record| record.worked_at.as_ref());
     let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
     worked_at > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
 }
@@ -70,7 +70,7 @@ pub(super) fn find_sibling<'a>(
     is_of_the_kind: impl Fn(&ResyncAction) -> bool,
 ) -> Option<&'a str> {
     let policy = &*situation.snapshot.policy;
-    let worked_at = situation.fleet.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
+    let worked_at = situation.facts.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
     let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
     let was_in_vain = |entry: &&NodeRemediation| {
         let action = entry.spec.action.resync.as_ref();
@@ -104,7 +104,7 @@ pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: F
 /// Two pods that work together fail together, whichever is at fault.
 fn check_partners(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
     let own = (&*situation.snapshot.policy, &*target.pod);
-    for partner in situation.fleet.list_partners(own.0, &target.facts.uid) {
+    for &partner in situation.facts.of(&target.pod).iter().flat_map(|of| &of.partners) {
         let name = &partner.1.name;
         for entry in list_resyncs(situation, partner) {
             if matches!(entry.phase(), Phase::Acting | Phase::Verifying) {

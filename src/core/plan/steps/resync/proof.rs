@@ -5,6 +5,7 @@ use mainstay_resources::policy::{ReplicaRecord, ResyncCause};
 use super::cause::{Basis, Found};
 use crate::{
     health::HealthState,
+    plan::steps::HealthyNode,
     plan::steps::{
         Situation,
         plan::{Obstacle, impossible, waits},
@@ -52,13 +53,11 @@ fn check_namespace(
     target: &TargetSnapshot,
     found: Found,
 ) -> Result<(), Obstacle> {
-    let (fleet, policy, uid) = (situation.fleet, &*situation.snapshot.policy, &target.facts.uid);
+    let pod = situation.facts.of(&target.pod);
     let least_lag = if found.cause == ResyncCause::Behind { step.within.as_millis() } else { 0 };
     let claim = match found.basis {
-        Basis::Hashes if !fleet.is_outvoted_in_namespace(policy, uid) => "its hashes are wrong",
-        Basis::Heads if fleet.lag_in_namespace(policy, uid, situation.now.mono) <= Some(least_lag) => {
-            "it is behind"
-        }
+        Basis::Hashes if !pod.is_some_and(|pod| pod.is_outvoted) => "its hashes are wrong",
+        Basis::Heads if pod.and_then(|pod| pod.lag) <= Some(least_lag) => "it is behind",
         _ => return Ok(()),
     };
     impossible(format!(
@@ -88,7 +87,7 @@ fn check_release(
     target: &TargetSnapshot,
     found: Found,
 ) -> Result<(), Obstacle> {
-    let (fleet, policy) = (situation.fleet, &*situation.snapshot.policy);
+    let (facts, policy) = (situation.facts, &*situation.snapshot.policy);
     if target
         .facts
         .health
@@ -101,13 +100,13 @@ fn check_release(
     let Some(release) = running_release(policy, &target.pod) else {
         return waits("the status of its pod does not say which image it runs");
     };
-    let runs_it = |(policy, pod): (&Policy, &PodView)| running_release(policy, pod) == Some(release);
-    if fleet.working_nodes(policy).any(runs_it) {
+    let runs_it = |node: &HealthyNode<'_>| running_release(node.policy, node.pod) == Some(release);
+    if facts.working_nodes().any(runs_it) {
         return Ok(());
     }
     let image = policy.node_container(&target.pod).map_or("", |container| container.image.as_str());
     let siblings = list_siblings(situation, target);
-    if fleet.healthy_nodes(policy).any(runs_it)
+    if facts.healthy_nodes.iter().any(runs_it)
         || siblings
             .iter()
             .any(|other| matches!(other.facts.health.kind, HealthState::Suspect | HealthState::Unknown))
@@ -117,7 +116,7 @@ fn check_release(
     if !siblings.is_empty() {
         return impossible(format!("no other node works with the image {image}, so the release may be at fault"));
     }
-    let former = fleet.find_record(policy, &target.pod).and_then(|record| record.image.as_deref());
+    let former = facts.find_record(policy, &target.pod).and_then(|record| record.image.as_deref());
     if let Some(former) = former.filter(|former| release_of(former) != Some(release)) {
         return impossible(format!("the node worked with {former}, so the release {image} may be at fault"));
     }
@@ -130,7 +129,7 @@ fn check_release(
              the data yourself"
         ));
     }
-    if found.cause == ResyncCause::Behind && !found.lacks_data && fleet.healthy_nodes(policy).next().is_none() {
+    if found.cause == ResyncCause::Behind && !found.lacks_data && facts.healthy_nodes.is_empty() {
         return impossible("its data are old, and the last good copy: replace them yourself");
     }
     Ok(())
@@ -138,15 +137,15 @@ fn check_release(
 
 /// With another database backend or folder, a node reports sound data as damaged.
 fn check_template(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
-    let (fleet, policy) = (situation.fleet, &*situation.snapshot.policy);
+    let (facts, policy) = (situation.facts, &*situation.snapshot.policy);
     let Some(revision) = target.pod.revision() else { return Ok(()) };
     let has_it = |pod: &PodView| pod.revision() == Some(revision);
     let siblings = list_siblings(situation, target);
-    let may_be_the_cause = match fleet.find_record(policy, &target.pod) {
+    let may_be_the_cause = match facts.find_record(policy, &target.pod) {
         Some(ReplicaRecord { revision: Some(former), failed, .. }) => former != revision && !failed,
         _ => siblings.iter().any(|other| other.pod.owner == target.pod.owner && !has_it(&other.pod)),
     };
-    if !may_be_the_cause || fleet.working_nodes(policy).any(|(_, pod)| has_it(pod)) {
+    if !may_be_the_cause || facts.working_nodes().any(|node| has_it(node.pod)) {
         Ok(())
     } else if siblings.iter().any(|other| has_it(&other.pod) && other.facts.health.kind != HealthState::Unhealthy)
     {

@@ -149,9 +149,9 @@ fn find_snapshot<'a>(
     claim: &str,
     needs_history: bool,
 ) -> Result<&'a VolumeSnapshot, Obstacle> {
-    let (policy, fleet, max_age) =
-        (&situation.snapshot.policy, situation.fleet, source.max_age.unwrap_or(MAX_AGE));
-    let worked_at = fleet.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
+    let (policy, facts, max_age) =
+        (&situation.snapshot.policy, situation.facts, source.max_age.unwrap_or(MAX_AGE));
+    let worked_at = facts.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
     let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
     let is_safe = |snapshot: &VolumeSnapshot| {
         if snapshot.claim == claim {
@@ -159,7 +159,7 @@ fn find_snapshot<'a>(
         }
         // The snapshot of another node has that node's keys.
         source.cron_job.is_some()
-            && !fleet.is_claim_of_signer(&policy.id.namespace, &snapshot.claim)
+            && !facts.claims_of_signers.contains(&snapshot.claim)
             && (!needs_history || history::is_kept_by(situation, target, &snapshot.claim))
     };
     let fits = |snapshot: &&VolumeSnapshot| {
@@ -197,7 +197,7 @@ fn plan_swap(
     let policy = &situation.snapshot.policy;
     situation.require(Right::Snapshots)?;
     policy.chain_claim(&target.pod).or_else(impossible)?;
-    if let Some(doubt) = situation.fleet.find_signing_doubt(policy, &target.pod) {
+    if let Some(doubt) = situation.find_signing_doubt(target) {
         return impossible(doubt);
     }
     let claim = situation.inspected(target, |inspection| &inspection.claim)?;

@@ -34,6 +34,7 @@ impl Fleet {
         }
         state.evaluate(&view, now);
         // Samples of other sources from these few seconds are lost; their next polls replace them.
+        state.work.history = std::mem::take(&mut target.state.work.history);
         target.state = state;
         target.remembers = true;
         touched.policies.insert(key.policy.clone());
