@@ -5,6 +5,7 @@ mod chains;
 mod geth;
 mod incidents;
 mod nodes;
+mod own_upgrade;
 mod programs;
 mod protect;
 mod readme;

@@ -70,7 +70,11 @@ async fn storm() {
     assert!(ours.seconds <= f64::max(30.0, 2.0 * plain), "the pods left late");
     assert!(ours.validator <= alone[0].unwrap() + 10.0, "a validator was restarted late");
     assert!(ours.pages <= 1.0, "a network had several pages");
-    assert!(theirs.is_none_or(|theirs| ours.writes <= theirs.writes / 2.0), "too many writes");
+    assert!(ours.writes <= 5.0, "too many writes");
+    assert!(
+        theirs.is_none_or(|theirs| ours.seconds <= theirs.seconds * 1.1),
+        "the pods left later than with the rival"
+    );
     assert!(ours.megabytes <= to_float(MOST_MEGABYTES), "too much memory");
 }
 
