@@ -41,21 +41,21 @@ impl Fleet {
         entry.expected_duties.restore(&status.expected_duties);
         entry.former_releases.restore(&status.former_images, now);
         entry.resume_findings(status);
-        if !std::mem::replace(&mut entry.is_resumed, true) {
-            if let Some(mut history) = status.history.clone().or_else(|| former_release::read(entry, status)) {
-                if now.mono.time_since(Times::of(Server(history.written_at), now).written_at) > LONGEST_GAP {
-                    history.replicas.iter_mut().for_each(end_failures);
-                }
-                // Its answers may have come from another port.
-                if status.observed_generation != Some(entry.policy.generation) {
-                    history.replicas.iter_mut().flat_map(|of| &mut of.pod).for_each(|pod| pod.answered_at = None);
-                }
-                entry.resume(&history, status, now);
-                if let Some((network, height)) =
-                    self.networks.get_mut(&entry.policy.network).zip(history.slow_block_after)
-                {
-                    network.chain.resume_slow_block(height.unsigned_abs());
-                }
+        if !std::mem::replace(&mut entry.is_resumed, true)
+            && let Some(mut history) = status.history.clone().or_else(|| former_release::read(entry, status))
+        {
+            if now.mono.time_since(Times::of(Server(history.written_at), now).written_at) > LONGEST_GAP {
+                history.replicas.iter_mut().for_each(end_failures);
+            }
+            // Its answers may have come from another port.
+            if status.observed_generation != Some(entry.policy.generation) {
+                history.replicas.iter_mut().flat_map(|of| &mut of.pod).for_each(|pod| pod.answered_at = None);
+            }
+            entry.resume(&history, status, now);
+            if let Some((network, height)) =
+                self.networks.get_mut(&entry.policy.network).zip(history.slow_block_after)
+            {
+                network.chain.resume_slow_block(height.unsigned_abs());
             }
         }
         // Where signatures are judged, a stall may be one of signing, which says nothing about the chain.
@@ -198,13 +198,12 @@ impl PolicyEntry {
                     .insert(replica.clone(), stored.memory_kills.iter().copied().map(Server).collect());
             }
             let mut past = load_past(stored, times, now.mono);
-            match stored.pod.as_ref().filter(|pod| self.targets.contains_key(&pod.uid)) {
-                Some(pod) => self.resume_pod(pod, past, times, now.mono),
-                None => {
-                    let was_unreliable = past.is_unreliable(now.mono);
-                    past.end_pod(&self.policy, was_unreliable);
-                    self.between_pods.insert(replica.clone(), past);
-                }
+            if let Some(pod) = stored.pod.as_ref().filter(|pod| self.targets.contains_key(&pod.uid)) {
+                self.resume_pod(pod, past, times, now.mono);
+            } else {
+                let was_unreliable = past.is_unreliable(now.mono);
+                past.end_pod(&self.policy, was_unreliable);
+                self.between_pods.insert(replica.clone(), past);
             }
         }
         let mut pasts = std::mem::take(&mut self.between_pods);

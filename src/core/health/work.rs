@@ -26,6 +26,7 @@ const JITTER: Duration = Duration::from_secs(3);
 const SEEN_WITHIN: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Work {
     pub history: History,
     /// As of the last evaluation.

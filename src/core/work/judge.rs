@@ -128,7 +128,7 @@ fn find_fault(history: &History, loss: Loss, limits: &Limits, now: Mono) -> Opti
     let lately = |part: fn(&Failure) -> Duration| sum(failures, (clock, TWO_MINUTES), part);
     let is_mostly_proven = lately(|of| of.proven) * 2 >= lately(|of| of.lost).max(Duration::from_millis(1));
     let has_symptom = open.is_some_and(|open| open.proof >= Proof::Symptom);
-    let lost = failures.iter().filter(|of| of.until > history.pod_since).map(|of| of.lost).sum();
+    let cost = failures.iter().filter(|of| of.until > history.pod_since).map(|of| of.lost).sum();
     let is_clearing = if is_unreliable {
         let is_noise =
             sum(failures, (clock, MINUTE), |of| of.lost) <= limits.noise && newest.lasted <= limits.noise;
@@ -142,12 +142,12 @@ fn find_fault(history: &History, loss: Loss, limits: &Limits, now: Mono) -> Opti
         since: failures[0].from.max(history.pod_since),
         fails_since: is_failing.then_some(newest.from),
         observed_at: failures.iter().map(|of| of.observed_at).max()?,
-        lost,
+        lost: cost,
         is_proven: has_symptom
             || (limits.adds_up && is_mostly_proven)
             || (!is_unreliable && (needs_step || (is_failing && newest.lasted > newest.lost))),
         is_unreliable,
-        is_intermittent: lost > Duration::ZERO
+        is_intermittent: cost > Duration::ZERO
             && (!is_failing || (!earlier.is_empty() && now.time_since(newest.from) < TWO_MINUTES)),
         is_clearing,
         needs_step,

@@ -18,6 +18,7 @@ const EXECUTION: &str = "execution-";
 /// A fleet, what happens to it, and what is right.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase", expecting = "a drill")]
+#[expect(clippy::struct_excessive_bools, reason = "independent options")]
 pub struct Drill {
     pub name: String,
     pub about: String,

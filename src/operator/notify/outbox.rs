@@ -26,7 +26,7 @@ pub(super) struct Pacing {
     pub(super) repeat: Duration,
     /// After so long without another delivery, the receiver may consider an alert resolved.
     pub(super) expires_after: Duration,
-    /// Whether the receiver tells no one of a delivery that repeats an earlier one.
+    /// Whether the receiver ignores a delivery that repeats an earlier one.
     pub(super) deduplicates: bool,
     /// How long the end of an alert is repeated.
     pub(super) repeat_end_for: Duration,

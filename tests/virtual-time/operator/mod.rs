@@ -36,6 +36,7 @@ mod selectors;
 mod small_fleets;
 mod stages;
 mod starts;
+mod stored_history;
 mod storms;
 mod upstream;
 mod workloads;

@@ -36,12 +36,12 @@ fn read_target(listed: &TargetStatus, target: &TargetEntry, has_key: bool, writt
         restarts: target.pod.restarts.cast_signed(),
         ..StoredPod::default()
     };
-    let lost = listed.lost_time.as_ref().and_then(|lost| {
+    let failure = listed.lost_time.as_ref().and_then(|lost| {
         let until = written_at.since(Server(lost.until.0.as_millisecond())).cast_signed();
         let from = until + i64::from(lost.seconds) * 1_000;
         (target.pod.running_since?.0 <= written_at.0 - from).then_some((from, until))
     });
-    let Some((from, until)) = lost else { return StoredReplica { pod: Some(pod), ..StoredReplica::default() } };
+    let Some((from, until)) = failure else { return StoredReplica { pod: Some(pod), ..StoredReplica::default() } };
     let loss = match Cause::parse(&listed.cause) {
         _ if has_key => Loss::Signatures,
         Some(Cause::Stalled | Cause::Upstream) => Loss::Blocks,

@@ -117,7 +117,8 @@ fn may_try(facts: &Facts<'_>) -> bool {
     let is_alone = !locks.any(|lock| ledger::limits_others(lock) && lock.slot != target.slot);
     match target.past.trial {
         Trial::Passed => true,
-        Trial::Unrelated => is_alone,
-        Trial::Open => is_alone && facts.fleet.trial_allowed,
+        // In an overload every pod works now and then, so that does not show another fault.
+        Trial::Unrelated if !facts.fleet.overloaded => is_alone,
+        Trial::Unrelated | Trial::Open => is_alone && facts.fleet.trial_allowed,
     }
 }

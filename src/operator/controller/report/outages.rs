@@ -16,7 +16,7 @@ use mainstay_core::{
     snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
-    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident,
+    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Time,
     policy::{NodeHealthPolicyStatus, OutageStatus, PolicyHistory, Role},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
@@ -164,15 +164,7 @@ pub(super) fn review(
     let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
-    for entry in journal {
-        if outages
-            .of(&entry.spec.target.slot)
-            .is_some_and(|of| step_alerts::asks_for_page(entry, snapshot, of, now))
-        {
-            outages.request_page(&entry.spec.target.slot, entry.metadata.name.as_deref().unwrap_or_default());
-        }
-    }
-    outages.take_over_pages(|name| journal.iter().all(|entry| entry.metadata.name.as_deref() != Some(name)));
+    request_pages(outages, snapshot, journal, now);
     let handling = super::handling::list_handling(ctx, snapshot, decided, journal, outages, now);
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
     outages.note_cover(&of_others, now.mono);
@@ -265,19 +257,32 @@ pub(super) fn review(
         add_neighbours(&mut alert.notice, outages);
         firing.push(alert);
     }
-    let with_shared_page = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
-    over.extend(with_shared_page.map(|listed| about_policy(&listed.shared_page, listed.since.0, None)));
-    // Earlier releases list no shared pages, and a policy without pods has no outages.
-    let is_unlisted = known.outages.iter().all(|listed| listed.incident.is_empty());
-    over.extend(
-        find_start_of_shared_outage(known)
-            .filter(|_| is_unlisted)
-            .map(|since| about_policy(POLICY_PAGE, since.0, None)),
-    );
+    over.extend(list_shared_pages(known).map(|(key, since)| about_policy(key, since.0, None)));
     over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
     let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, down, had_pods: outages.had_pods(), firing, over, next }
+}
+
+fn request_pages(outages: &mut Outages, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>], now: Now) {
+    for entry in journal {
+        if outages
+            .of(&entry.spec.target.slot)
+            .is_some_and(|of| step_alerts::asks_for_page(entry, snapshot, of, now))
+        {
+            outages.request_page(&entry.spec.target.slot, entry.metadata.name.as_deref().unwrap_or_default());
+        }
+    }
+    outages.take_over_pages(|name| journal.iter().all(|entry| entry.metadata.name.as_deref() != Some(name)));
+}
+
+/// Those that a status has, each with the end of its key and its start.
+fn list_shared_pages(known: &NodeHealthPolicyStatus) -> impl Iterator<Item = (&str, &Time)> {
+    let listed = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
+    // Earlier releases list no shared pages, and a policy without pods has no outages.
+    let is_unlisted = known.outages.iter().all(|listed| listed.incident.is_empty());
+    let of_policy = find_start_of_shared_outage(known).filter(|_| is_unlisted).map(|since| (POLICY_PAGE, since));
+    listed.map(|listed| (listed.shared_page.as_str(), &listed.since)).chain(of_policy)
 }
 
 /// The policy that pages first may be the one that has lost least.
