@@ -197,7 +197,14 @@ impl Work {
                 Some(Span { from: began, ..symptom })
             }
             RuleMatch::Between => self.verdict.of(loss).is_some_and(|fault| fault.needs_step).then_some(symptom),
-            RuleMatch::Clear => None,
+            // A new process sees a stall only after several polls, and its end with the next block.
+            RuleMatch::Clear => {
+                let awaits_block = loss == Loss::Blocks
+                    && open.is_some_and(|open| open.proof == Proof::Unobserved)
+                    && now.since(self.history.resumed_at) < 2 * PAUSE
+                    && values.last_rise(Signal::Head).is_none();
+                awaits_block.then_some(Span::at(loss, Proof::Unobserved, now))
+            }
             RuleMatch::Unknown => {
                 let unknown_since =
                     open.map(|open| if open.proof == Proof::Unobserved { open.from } else { now })?;

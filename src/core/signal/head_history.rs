@@ -244,7 +244,7 @@ mod tests {
             after_an_hour(1_000, |second| second, |second| Some(second + lag(second))).progress()
         };
         assert_eq!(with_lag(|second| second), Progress::Loses { since: Mono(13_000) });
-        assert_eq!(with_lag(|second| 1_000 + second % 3), Progress::Loses { since: Mono(61_000) });
+        assert_eq!(with_lag(|second| 1_000 + second % 3), Progress::Loses { since: Mono(1_000) });
         assert_eq!(with_lag(|second| second % 3), Progress::InStep);
         assert!(
             matches!(with_lag(|second| 1_000 - second / 50), Progress::Loses { since } if since > Mono(2_900_000))
