@@ -39,6 +39,8 @@ pub(super) struct Symptoms {
     pub is_unready: bool,
     /// It is a validator that runs without its key.
     pub lacks_key: bool,
+    /// Those of a validator client beside its first.
+    pub further_keys: u64,
     /// Its slashing protection refuses every duty after the last.
     pub refuses_to_sign: bool,
     /// It is a beacon node whose execution client has not verified its head.

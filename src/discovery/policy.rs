@@ -70,9 +70,10 @@ fn write_steps(policy: &mut Resource, component: &Component<'_>) {
         component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
     // The grace period is that of the whole pod, whose other containers may have data of their own. A client that needs very long
     // to end may be just as long without an answer while it writes.
-    let shortens_grace =
-        component.guess.client.is_none_or(|client| client.grace.is_none_or(|grace| grace.as_millis() <= 300_000))
+    let shortens_grace = component.guess.client.is_none_or(|client| client.grace.is_none_or(|grace| grace.as_millis() <= 300_000))
             && !matches!(role, Role::Validator | Role::Signer)
+            // The preset cuts that of a relayer or an oracle further.
+            && !(matches!(role, Role::Relayer | Role::Oracle) && workload.containers.len() == 1 && component.guess.client.is_some_and(|client| client.kill_is_safe.is_some()))
             && workload.pod_spec["terminationGracePeriodSeconds"].as_u64() > Some(2 * GRACE_IF_HUNG)
             && workload.containers.iter().all(|other| {
                 other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()

@@ -45,6 +45,9 @@ pub struct ClientSpec {
     pub warm_up: Option<Duration>,
     /// The time that it needs to end without damage to its data.
     pub grace: Option<Duration>,
+    /// What its restart costs, and so how long a hang may last: `Low` 20s, `Medium` 45s, `High` 3m. Default: that of the
+    /// software that the policy's sources read, or else `High`.
+    pub restart_cost: Option<RestartCost>,
     /// The `blockTime` of a Network that has none.
     pub block_time: Option<Duration>,
     /// The `blocks` of a Network that has none.
@@ -53,6 +56,17 @@ pub struct ClientSpec {
     pub final_after: Option<u16>,
     /// The metrics that show the work of a validator or a signer.
     pub work: Option<ClientWork>,
+}
+
+/// What a restart costs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
+pub enum RestartCost {
+    /// It starts within seconds, and has no database of a chain.
+    Low,
+    /// It starts quickly, and has a database that may pause.
+    Medium,
+    /// It is slow or costly to start.
+    High,
 }
 
 /// When a chain makes blocks.
@@ -155,6 +169,9 @@ pub struct QuorumMetrics {
     /// The number of members that a signature needs.
     #[schemars(length(max = 400))]
     pub threshold: Option<String>,
+    /// The seconds since the whole quorum last signed. It is enough if one member knows that.
+    #[schemars(length(max = 400))]
+    pub signature_age: Option<String>,
     /// Metrics with a series for each member. One takes part if all of them are above 0.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4), inner(length(max = 400)))]

@@ -33,7 +33,7 @@ mod upgrades;
 mod witnesses;
 
 pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApprovalSpec};
-pub use client::{BlockTiming, ClientRequest, ClientSpec, ClientWork, QuorumMetrics, WorkCounter};
+pub use client::{BlockTiming, ClientRequest, ClientSpec, ClientWork, QuorumMetrics, RestartCost, WorkCounter};
 pub use duration::{Duration, DurationError};
 pub use failover::{
     AdoptOrder, ArbiterStatus, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder,

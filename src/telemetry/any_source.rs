@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use mainstay_core::{
     policy::{self, Reference, SourceKind},
-    signal::{Mono, Poll, Signal, Unknown},
+    signal::{Mono, Poll, Signal, Timeout, Unknown},
 };
 use mainstay_net::{
     Client, Clock,
@@ -28,6 +28,7 @@ use super::{
     solana::Solana,
     source::{Expected, Source, Target, poll_node},
     substrate::Substrate,
+    syncing_claim::SyncingClaim,
     work::Work,
 };
 
@@ -61,6 +62,31 @@ pub enum AnySource {
 pub struct Scheduled {
     source: AnySource,
     schedule: Schedule,
+    syncing: SyncingClaim,
+    /// Its usual and its patient timeout, if it has one.
+    timeouts: Option<(Duration, Duration)>,
+}
+
+impl Scheduled {
+    /// See [`policy::Source::patient_timeout`].
+    #[must_use]
+    pub fn with_timeouts_of(self, source: &policy::Source) -> Self {
+        let timeouts =
+            source.patient_timeout().map(|patient| [source.timeout, patient].map(Duration::from_millis).into());
+        Self { timeouts, ..self }
+    }
+
+    fn adapt_timeout(&mut self, poll: &Poll) {
+        let Some((usual, patient)) = self.timeouts else { return };
+        let is_slow =
+            poll.timeout != Some(Timeout::Connection) && poll.observed_at.time_since(poll.asked_at) >= usual / 2;
+        let timeout = if is_slow { patient } else { usual };
+        match &mut self.source {
+            AnySource::Scrape(source) => source.timeout = timeout,
+            AnySource::Simple(source) => source.set_timeout(timeout),
+            _ => {}
+        }
+    }
 }
 
 impl AnySource {
@@ -71,7 +97,12 @@ impl AnySource {
         if let Some(peer_heads) = self.peer_heads() {
             peer_heads.is_wanted &= !demand.is_reference;
         }
-        Scheduled { source: self, schedule: Schedule::new(demand) }
+        Scheduled {
+            source: self,
+            schedule: Schedule::new(demand),
+            syncing: SyncingClaim::default(),
+            timeouts: None,
+        }
     }
 
     /// The source of a policy for this target; `None` for one that is not polled per target. If the address is not
@@ -227,7 +258,13 @@ impl Source for Scheduled {
     }
 
     async fn poll(&mut self, clock: &dyn Clock, asks: &[u64]) -> Poll {
-        self.source.poll_boxed(Some(&mut self.schedule), clock, asks).await
+        let mut poll = self.source.poll_boxed(Some(&mut self.schedule), clock, asks).await;
+        // A beacon node that has not verified its fresh head refuses the duties of validators.
+        if !matches!(self.source, AnySource::Consensus(_)) {
+            self.syncing.correct(&mut poll);
+        }
+        self.adapt_timeout(&poll);
+        poll
     }
 }
 

@@ -20,7 +20,7 @@ const LIST_CAP: usize = 16 * BODY_CAP;
 pub struct Endpoint {
     client: Client,
     base: Result<String, Unknown>,
-    timeout: Duration,
+    pub(super) timeout: Duration,
     stale_after: Duration,
 }
 

@@ -30,7 +30,7 @@ const FURTHEST: i64 = 60_000;
 const CHAIN_LABELS: [&str; 3] = ["chain", "chain_id", "evmChainID"];
 
 /// The labels by which Hermes, rly and Hyperlane name the chain of a series, and its channel.
-const PATH_LABELS: [&[&str]; 2] = [&["chain", "src_chain", "remote"], &["channel", "src_channel"]];
+const PATH_LABELS: [&[&str]; 2] = [&["chain", "src_chain", "remote", "evmChainID"], &["channel", "src_channel"]];
 
 /// The metrics to read. Built once per source.
 #[derive(Clone, Debug)]
@@ -437,6 +437,7 @@ impl Found {
             }
             How::AsIs
             | How::Decimals(_)
+            | How::DividedBy(_)
             | How::Denominated
             | How::Is(_)
             | How::IsNot(_)
@@ -479,6 +480,7 @@ fn convert(want: &Want, value: f64, wall: Wall) -> Result<Value, Unknown> {
         How::SinceUnix if value > 0.0 => float::value(unix(wall) - value, unit),
         How::SinceUnix => Err(Unknown::Invalid(format!("{}: not a timestamp", want.name))),
         How::Progress => float::value(value, Unit::Count),
+        How::DividedBy(divisor) => float::value((value / f64::from(divisor)).floor(), unit),
         _ => float::value(value, unit),
     }
 }

@@ -42,6 +42,7 @@ mod stateless_blocks;
 mod substrate;
 mod support;
 mod syncing;
+mod syncing_claim;
 mod time_limit;
 mod validators;
 mod vote_accounts;

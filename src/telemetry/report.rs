@@ -68,6 +68,10 @@ impl<'a> Report<'a> {
         self.schedule.as_ref().is_none_or(|schedule| !schedule.is_of_reference())
     }
 
+    pub fn is_of_standing_reference(&self) -> bool {
+        self.schedule.as_ref().is_some_and(|schedule| schedule.is_of_reference() && schedule.is_overdue)
+    }
+
     pub fn set_head(&mut self, head: u64) {
         self.set(Signal::Head, Value::Whole(head));
         if let Some(schedule) = &mut self.schedule {

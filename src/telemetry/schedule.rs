@@ -127,7 +127,7 @@ pub(crate) struct Schedule {
     /// The node's head, and when it was first seen.
     head: Option<(u64, Mono)>,
     /// Whether that head has stood for longer than a block should take.
-    is_overdue: bool,
+    pub(super) is_overdue: bool,
     /// Whether the head of the last poll is so far from the one before that it may be of another chain.
     has_jumped: bool,
     /// Whether the last poll failed, had no head or one that jumped, or found the node syncing.

@@ -35,7 +35,7 @@ const ACCEPT: &str = "application/openmetrics-text;version=1.0.0;q=0.5,text/plai
 pub struct Scrape {
     client: Client,
     url: Result<String, Unknown>,
-    timeout: Duration,
+    pub(super) timeout: Duration,
     signals: Arc<[Signal]>,
     reads: Option<Exporter>,
     extract: Arc<Extract>,

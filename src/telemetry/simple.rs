@@ -4,16 +4,21 @@ use std::collections::BTreeMap;
 
 use mainstay_core::{
     policy::{CHAINLINK, FAILING_CHECKS, HERMES, WEB3SIGNER},
-    signal::{Signal, Value},
+    signal::{Mono, Position, Signal, Unit, Value, float, text::excerpt},
 };
 use mainstay_net::Answer;
 use serde::Deserialize;
 
 use super::{
     ask::{AskError, Endpoint, Session, document},
+    exposition::{self, Format, Series},
     report::{Report, flag},
+    scrape::PAGE_CAP,
     source::{Asked, Node},
 };
+
+/// Milliseconds.
+const AFTER_REFUSAL: u64 = 300_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Api {
@@ -31,6 +36,8 @@ pub enum Api {
 pub struct Simple {
     endpoint: Endpoint,
     api: Api,
+    /// After a refusal, when Chainlink is asked for its metrics again.
+    metrics_at: Mono,
 }
 
 #[derive(Deserialize)]
@@ -66,7 +73,31 @@ struct Attributes {
 
 impl Simple {
     pub const fn new(endpoint: Endpoint, api: Api) -> Self {
-        Self { endpoint, api }
+        Self { endpoint, api, metrics_at: Mono(0) }
+    }
+
+    /// Its health checks pass without heads. The metrics need a token if `Prometheus.AuthToken` is set.
+    async fn read_chainlink_heads(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
+        let now = report.clock.mono();
+        if now < self.metrics_at {
+            return;
+        }
+        let Ok(page) = session.fetch_up_to("/metrics", PAGE_CAP).await else { return };
+        if page.status != 200 {
+            self.metrics_at = now.plus(AFTER_REFUSAL);
+            return;
+        }
+        exposition::read(&page.body, Format::Text, &mut |series: &Series<'_>| {
+            let chain =
+                (series.name() == "head_tracker_current_head").then(|| series.labels.get("evmChainID")).flatten();
+            let head = || float::value(series.value(), Unit::Height).ok()?.whole();
+            let position = chain.and_then(|chain| Some((excerpt(chain.as_bytes()), Position::Height(head()?))));
+            report.reported.positions.extend(position);
+        });
+    }
+
+    pub(super) const fn set_timeout(&mut self, timeout: std::time::Duration) {
+        self.endpoint.timeout = timeout;
     }
 
     const fn question(&self) -> &'static str {
@@ -120,6 +151,9 @@ impl Node for Simple {
         report.answered(latency);
         if let Some((signal, value)) = value {
             report.set(signal, value);
+        }
+        if self.api == Api::Chainlink {
+            self.read_chainlink_heads(session, report).await;
         }
         if self.api == Api::Web3Signer {
             let health = session.fetch("/healthcheck").await.and_then(|answer| match answer.status {

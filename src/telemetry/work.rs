@@ -129,7 +129,13 @@ impl<'a> Page<'a> {
         let of_counters =
             metrics.counters.iter().flat_map(|counter| [&counter.value, &counter.duties, &counter.progress]);
         let queries = of_counters
-            .chain([&metrics.head, &metrics.beacon_node_fails, &metrics.unready, &metrics.threshold])
+            .chain([
+                &metrics.head,
+                &metrics.beacon_node_fails,
+                &metrics.unready,
+                &metrics.threshold,
+                &metrics.signature_age,
+            ])
             .chain(&metrics.members);
         let results = queries.filter(|query| !query.0.is_empty()).map(|query| QueryResult {
             query,
@@ -169,6 +175,7 @@ impl<'a> Page<'a> {
         QuorumReport {
             threshold: threshold.filter(|threshold| *threshold > 0),
             own_name: self.own_name.clone().unwrap_or_default(),
+            signature_age: self.scale(&self.metrics.signature_age, 1e3),
             others,
         }
     }

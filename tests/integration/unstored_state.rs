@@ -77,7 +77,7 @@ const STATES: &[State] = &[
         file: "fleet/mod.rs",
         name: "TargetEntry",
         stored: "known_since has_worked_before had_recent_block resumed_ages only_suspected inherited_refusal \
-                 former_release healthy_at",
+                 former_release healthy_at start",
         derived: "pod slot first_seen first_head need_fails inspection run disk_full_in voter rivals is_shared remembers",
         parts: "state answers",
         lost: &[
@@ -132,14 +132,14 @@ const STATES: &[State] = &[
         file: "health/work.rs",
         name: "Work",
         stored: "history sequencing",
-        derived: "verdict role is_starting synced_at serves_clients is_validator has_own_head_rules",
+        derived: "verdict short_waits role is_starting synced_at serves_clients is_validator has_own_head_rules",
         lost: &[("late_since", "the stored history has the stall from the moment at which it was noted")],
         ..NONE
     },
     State {
         file: "health/rule.rs",
         name: "RuleState",
-        derived: "rule course serving evidence evidence_at arrival",
+        derived: "of_policy rule course serving evidence evidence_at arrival",
         parts: "hold",
         lost: &[("mark", "a value that stands is seen to stand again after a block; the breach is stored")],
         ..NONE

@@ -151,6 +151,13 @@ fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bo
     } else if network.lacks_peers {
         let evidence = "your nodes have no peers, so the chain may go on without them";
         (evidence.to_owned(), Attention::Now, "check their seeds, their persistent peers and the firewall")
+    } else if network.has_disputed_state {
+        let evidence = "the chain has halted, and your nodes and the references disagree about the state after its last block";
+        (
+            evidence.to_owned(),
+            Attention::Now,
+            "follow the announcements of the chain; keep the signing state if you restore data",
+        )
     } else if confirming == 0 {
         let evidence =
             "your nodes get no new block; no reference shows whether the chain has halted, or they are stuck";

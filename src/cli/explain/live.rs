@@ -116,7 +116,14 @@ pub fn explain_for_pod(found: &Found, pod: &str, style: Style) -> String {
         Mode::Approve => "it takes a step once users have approved it",
         Mode::Enforce => "it takes every step that no guard blocks",
     };
-    let _ = writeln!(page, "  {mode}\n");
+    let waits = found.policy.status.as_ref().map_or(&[][..], |status| &status.waits);
+    page.extend(
+        [mode.to_owned()]
+            .into_iter()
+            .chain(mainstay_operator::dashboard::describe_waits(waits, Some(pod)))
+            .map(|line| format!("  {line}\n")),
+    );
+    page.push('\n');
     if let Some(account) = list_accounts(found, Some(pod), style.now).first() {
         return page + &describe(found, account, Some(pod), style);
     }

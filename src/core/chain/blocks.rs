@@ -209,8 +209,23 @@ impl Blocks {
         let (state, _) = known.state?;
         let next = state.height + 1;
         let own = known.at(next).and_then(|block| block.app_hash);
-        let compared = self.app_hashes.compare(next, state.hash, (who, own))?;
+        let compared = self
+            .app_hashes
+            .compare(next, state.hash, (who, own))
+            .or_else(|| self.compare_last_state(who, known))?;
         Some(compared.at(state.height))
+    }
+
+    /// In a halt no header follows. References that stand at the same block then show what its state should be.
+    fn compare_last_state(&self, who: &Who, known: &Known) -> Option<Comparison> {
+        let (own, _) = known.state.filter(|(_, rests)| *rests && matches!(who, Who::Own(_)))?;
+        let mut states = Tally::default();
+        for (reference, known) in self.known.iter().take_while(|(of, _)| matches!(of, Who::Reference(_))) {
+            if let Some((state, true)) = known.state {
+                states.add(state.height, state.hash, reference);
+            }
+        }
+        states.compare(own.height, own.hash, (who, None))
     }
 
     /// Whether the block or the state of `who` differs from that of the references and of these policies, which include its own.

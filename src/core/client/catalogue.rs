@@ -83,6 +83,12 @@ pub struct Client {
     pub pruned_values: BTreeMap<String, Vec<String>>,
     /// The same for a file, into which the client writes its defaults. In a flag they would show a wish.
     pub written_defaults: BTreeMap<String, Vec<String>>,
+    /// The place in its source which shows that a kill loses nothing. For a beacon node, that of its validator client.
+    pub kill_is_safe: Option<String>,
+    /// The settings with which that does not hold.
+    pub kill_harms_with: Vec<String>,
+    /// Whether it waits for doppelgangers unless a setting turns that off.
+    pub doppelgangers_by_default: bool,
     /// Whether its state is in another process.
     pub has_no_data: bool,
     /// Settings that name its folder, that put a part of its data elsewhere, and that let it fetch recent data.

@@ -5,6 +5,7 @@ mod catalogue;
 mod config_file;
 mod container;
 mod history;
+mod restart;
 mod sequencer;
 mod settings;
 mod signing;
@@ -35,6 +36,7 @@ pub struct PodSetup {
     /// Whether it holds a share of a key.
     pub is_cosigner: bool,
     pub sequencer: sequencer::SequencerSetup,
+    pub restart: restart::RestartSetup,
 }
 
 /// A place with further settings of a container.
@@ -62,6 +64,7 @@ impl PodSetup {
                 .or_else(|| history::find_editing_script(pod_spec)),
             unread: unread.collect(),
             sequencer: sequencer::SequencerSetup::read(&containers),
+            restart: restart::RestartSetup::read(&containers),
             is_cosigner: containers
                 .iter()
                 .flat_map(|setup| setup.settings.programs.iter().chain(&setup.image))

@@ -29,14 +29,9 @@ impl ContainerSetup {
     /// Names the setting, program or volume that shows that it signs.
     pub fn find_signing(&self) -> Option<String> {
         let settings = &self.settings;
-        // Scripts have the word `validator` in their messages, too.
-        let is_validator_client = settings.has_subcommand(&SUBCOMMANDS)
-            || settings.programs.iter().any(|program| program == "validator")
-            || (settings.has_subcommand(&["validator"])
-                && self.list_clients().any(|client| client.kind == Some(Software::Beacon)));
         settings
             .find_signing()
-            .or_else(|| is_validator_client.then(|| "the command of a validator client".into()))
+            .or_else(|| self.runs_validator_client().then(|| "the command of a validator client".into()))
             .or_else(|| {
                 Some(format!(
                     "the program {}",
@@ -44,6 +39,15 @@ impl ContainerSetup {
                 ))
             })
             .or_else(|| Some(format!("its volume {} seems to hold keys", self.key_volume.as_ref()?)))
+    }
+
+    pub(super) fn runs_validator_client(&self) -> bool {
+        let settings = &self.settings;
+        // Scripts have the word `validator` in their messages, too.
+        settings.has_subcommand(&SUBCOMMANDS)
+            || settings.programs.iter().any(|program| program == "validator")
+            || (settings.has_subcommand(&["validator"])
+                && self.list_clients().any(|client| client.kind == Some(Software::Beacon)))
     }
 
     /// Whether no file makes it sign.

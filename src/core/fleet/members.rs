@@ -155,6 +155,7 @@ impl Fleet {
                         former_release: entry.former_releases.note_new(policy, pod, now),
                         inspection: None,
                         run: super::replica_records::ContainerRun::default(),
+                        start: super::waits::StartTime::default(),
                         healthy_at: Mono(0),
                         disk_full_in: None,
                         voter: Voter::new(Arc::clone(&votes_for), &pod.uid),

@@ -99,12 +99,16 @@ mod upstreams;
 mod validators;
 mod verification;
 mod votes;
+#[cfg(test)]
+mod wait_tests;
+mod waits;
 mod watched;
 
 pub use admission::{Excluded, Memory};
 pub use chain_pods::ChainPod;
 pub use disks::{DISK_STALE_AFTER, NoDiskSignal};
 pub use duties::{Proposals, ScheduleRequest};
+pub use grace::SHORT_GRACE;
 pub use liveness::{LIVENESS_EVERY, LiveKeys};
 pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
 pub use port_search::{PortSearch, SearchedPod};
@@ -244,6 +248,7 @@ struct TargetEntry {
     former_release: Option<Box<former_releases::Release>>,
     inspection: Option<Arc<Inspection>>,
     run: replica_records::ContainerRun,
+    start: waits::StartTime,
     /// When it was last evaluated as healthy.
     healthy_at: Mono,
     disk_full_in: Option<Arrival>,
@@ -378,6 +383,7 @@ impl Fleet {
         } else if signers::shows_key(poll) {
             self.note_signer(&key.uid);
         }
+        self.follow_waits(key, now);
     }
 
     /// Stores the result of polling a reference outside the cluster.

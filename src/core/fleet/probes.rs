@@ -19,6 +19,8 @@ pub struct Wanted {
     pub source: Arc<Source>,
     /// Whether a failed poll may be repeated at once: no rule counts samples, which would then fire sooner.
     pub repeats_failures: bool,
+    /// Milliseconds between two polls.
+    pub every: u64,
     /// The signals that have to be read in every poll.
     pub urgent: Arc<[Signal]>,
     pub ip: IpAddr,
@@ -42,6 +44,18 @@ impl From<&NetworkPlan> for ProbedNetwork {
     fn from(plan: &NetworkPlan) -> Self {
         let NetworkPlan { name, uid, family, chain_id, references, .. } = plan.clone();
         Self { name, uid, family, chain_id, references }
+    }
+}
+
+impl Policy {
+    /// Whether the first question of this source is also asked between its polls. A hang counts from the first one that fails,
+    /// and a validator misses blocks from its start. Another interval than the preset's stands.
+    pub fn dates_hangs_closely(&self, source: &Source) -> bool {
+        self.reads_commits()
+            && matches!(source.kind, crate::policy::SourceKind::CometBft { .. })
+            && source.every == 5_000
+            && !self.written.silence_wait
+            && !self.escalation.fails_over_first()
     }
 }
 
@@ -98,9 +112,12 @@ impl Fleet {
                 let others: Vec<_> =
                     sharing.filter_map(|(key, _)| Some(&*self.policies.get(key)?.policy)).collect();
                 let of_others = others.iter().copied().flat_map(list_urgent_signals);
+                let repeats_failures =
+                    !counts_samples(&entry.policy) && !others.iter().copied().any(counts_samples);
                 wanted.push(Wanted {
-                    repeats_failures: !counts_samples(&entry.policy)
-                        && !others.iter().copied().any(counts_samples),
+                    repeats_failures,
+                    every: source.every
+                        / if repeats_failures && entry.policy.dates_hangs_closely(source) { 2 } else { 1 },
                     urgent: if others.is_empty() {
                         Arc::clone(&urgent)
                     } else {

@@ -9,7 +9,7 @@ use crate::{
     health::{Finding, HealthState},
     plan::steps::{acted_at, changed_at},
     pod::Place,
-    policy::{Condition, Policy},
+    policy::Policy,
     signal::{Mono, Now, Server, Signal},
     snapshot::{Pace, PastFacts, PolicySnapshot, Results, StepResult, TargetSnapshot, Trial, time_to_have_helped},
 };
@@ -119,7 +119,7 @@ fn list_work(
     };
     let is_first = since >= entry.since && since.since(entry.since) < SEEN_WITHIN;
     let since = verified_at.filter(|_| is_first).unwrap_or(since);
-    let unnoticed = target.state.health().critical().map(|finding| entry.policy.time_unnoticed(finding)).max();
+    let unnoticed = target.state.health().critical().map(|finding| target.state.time_unnoticed(finding)).max();
     let unnoticed = unnoticed.unwrap_or(0);
     // The first attestation after a restart is seen as late as the last one.
     let restarted_at = last_restart
@@ -133,19 +133,6 @@ fn list_work(
         former.filter(|(_, until)| Some(*until) > verified_at).into_iter().chain(unseen).max_by_key(length);
     let newest = (restarted_at.unwrap_or(since), Mono(until.0.saturating_sub(unnoticed)));
     [before.or(former), Some(newest)]
-}
-
-impl Policy {
-    /// A rule on the age of the last work breaches only so long after that work (milliseconds): two epochs for a validator client.
-    pub fn time_unnoticed(&self, finding: &Finding) -> u64 {
-        let rule = self.rules.iter().find(|rule| rule.name == finding.rule);
-        match rule.map(|rule| (rule.signal, rule.condition)) {
-            Some((Signal::LastSignedAge | Signal::RelayEventsAge | Signal::FeedAge, Condition::Above(micros))) => {
-                micros.unsigned_abs() / 1_000
-            }
-            _ => 0,
-        }
-    }
 }
 
 fn describe_past(

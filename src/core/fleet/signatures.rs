@@ -8,11 +8,12 @@ use mainstay_resources::policy::{PortName, Role, StoredKey};
 use self::usual_absence::{Odds, UsualAbsence};
 use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
 use crate::{
+    cause::Cause,
     governance::is_shared_miss,
     policy::{Key, Policy, SourceKind},
     signal::{Mono, Poll, Signal},
     snapshot::{GroupView, Pace},
-    work::{Loss, PAUSE, Proof, Span, ValidatorWork},
+    work::{Loss, MissingWork, PAUSE, Proof, Span, ValidatorWork},
 };
 
 pub(super) mod counted;
@@ -96,7 +97,7 @@ struct KeyRecord {
     is_shared: bool,
     /// Whether it is not known to have stake or duties.
     is_unstaked: bool,
-    doubt: Option<crate::work::MissingWork>,
+    doubt: Option<MissingWork>,
     counted: Option<Box<counted::CountedKey>>,
     /// While it signs: a time after which it has signed.
     signed_at: Option<Mono>,
@@ -296,13 +297,26 @@ impl Signatures {
         Some(Mono(key.last_signed_at.0.saturating_sub(READ_LATE_BY)))
     }
 
+    /// For a key that several nodes have, as behind Horcrux: its misses do not show which of them is at fault, if any.
+    fn find_idle_shared_key(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<MissingWork> {
+        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| key.is_shared && self.group.is_none())?;
+        let (blocks, millis) = self.fresh(block_time, now).map(|_| key.count_own_misses())?;
+        let what = "the key that it shares with other nodes is in no commit, so its signer may be at fault";
+        let since = Some(Mono(now.0.saturating_sub(millis)));
+        (blocks >= OWN_FAULT_FROM.0 && millis >= OWN_FAULT_FROM.1)
+            .then_some(MissingWork { since, ..MissingWork::new(Cause::Stalled, what) })
+    }
+
     pub fn find_work(&self, target: &TargetEntry, block_time: u64, now: Mono) -> ValidatorWork {
         let Some(&KeyRecord { miss, doubt, .. }) = self
             .fresh(block_time, now)
             .and(self.duty_of(target))
             .filter(|key| key.counted.as_ref().is_none_or(|counted| counted.has_answered))
         else {
-            return ValidatorWork::default();
+            return ValidatorWork {
+                doubt: self.find_idle_shared_key(target, block_time, now),
+                ..ValidatorWork::default()
+            };
         };
         ValidatorWork { is_seen_on_chain: true, miss, doubt, owes_attestation: false }
     }

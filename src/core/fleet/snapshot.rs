@@ -133,6 +133,12 @@ impl Fleet {
             stalled_since,
             is_pausing: chain.is_pausing(),
             own_halt,
+            has_disputed_state: stalled_since.is_some()
+                && !is_planned
+                && self.nodes_of(name).any(|node| {
+                    node.state.latest_values.peak(Signal::Head).map(|(height, _)| height) >= head
+                        && node.state.health().firing().any(|finding| finding.signal == Some(Signal::AppHash))
+                }),
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
             until_upgrade: chain.time_for(blocks),
@@ -187,6 +193,11 @@ impl<'a> SnapshotSource<'a> {
             is_optimistic: target.optimism.is_lasting(),
             accepts_connections: target.answers.accepts_connections(),
             timed_out_at: target.answers.timed_out_at,
+            last_worked_at: state
+                .health()
+                .critical()
+                .map(|of| Mono(of.breach_since.0.saturating_sub(state.time_unnoticed(of))))
+                .min(),
             logged: target.logged_cause().cloned(),
             inspection: target.inspection.clone(),
             switch_reason: partners.find_reason_to_switch(target),
@@ -451,6 +462,7 @@ fn target_facts(
         quorum: fleet.find_quorum(entry, target, now),
         restart_has_failed: false,
         only_reconnects: false,
+        has_short_wait: target.has_short_wait(),
         past: crate::snapshot::PastFacts::default(),
         outranks: Vec::new(),
         by_hand: false,

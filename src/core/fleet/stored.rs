@@ -130,6 +130,7 @@ impl PolicyEntry {
         let failures = history.list_downtimes(Mono(0), |proof| proof != Proof::Symptom, now);
         !target.is_calm()
             || has_recovered_lately
+            || self.has_started_slowly(target)
             || failures.iter().map(|(from, until)| until.time_since(*from)).sum::<Duration>() >= WORTH_REMEMBERING
             || !history.crashes.is_empty()
             || matches!(self.policy.role, Role::Validator | Role::Signer)
@@ -177,6 +178,7 @@ impl PolicyEntry {
             has_worked: !is_never_healthy(self, target, now),
             works: target.only_suspected,
             saw_start: target.answers.saw_start,
+            start_took: self.has_started_slowly(target).then(|| target.start.took.as_secs().cast_signed()),
             closed_at: target.answers.closed_at.map(|at| times.store(at)),
             head: state.latest_values.heads.store(times),
             breaches: breaches.collect(),
@@ -281,6 +283,7 @@ impl PolicyEntry {
             target.state.resume_breach(rule, times.load(*since), lasted.unsigned_abs());
         }
         target.has_worked_before = stored.has_worked;
+        target.start.took = Duration::from_secs(stored.start_took.unwrap_or(0).unsigned_abs().min(86_400));
         target.healthy_at = work.map(|work| work.until).filter(|at| *at > target.known_since).unwrap_or_default();
         (target.state.work.history, self.history.health[target.slot]) = (history, work);
         target.note_missing_work(&self.policy, now);

@@ -94,7 +94,11 @@ impl Fleet {
             } else if is_witnessed {
                 Some(Cause::ChainHalted)
             } else if network.stalled_since.is_some() {
-                Some(if network.own_halt.is_some() { Cause::ChainHalted } else { network.cause_of_stall() })
+                Some(if network.own_halt.is_none() && network.lacks_peers {
+                    Cause::Upstream
+                } else {
+                    Cause::ChainHalted
+                })
             } else {
                 network.split.filter(|split| !split.had_majority).map(|_| Cause::WrongState)
             }

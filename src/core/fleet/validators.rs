@@ -55,7 +55,9 @@ impl PolicyEntry {
         } else if policy.reads_vote_accounts() {
             (signatures.age(target, block_time, now), BEFORE_SOURCES)
         } else if policy.reads_liveness() {
-            (liveness.age(target, block_time, now), BEFORE_SOURCES)
+            // The counter of a client with many keys shows a stop epochs before a beacon node does.
+            let has_many_keys = target.state.work.short_waits.attestations.is_some();
+            (liveness.age(target, block_time, now).filter(|_| !has_many_keys), BEFORE_SOURCES)
         } else if target.state.latest_values.rank_of(Signal::LastSignedAge) == Some(BEFORE_SOURCES) {
             // The policy was edited.
             (None, BEFORE_SOURCES)

@@ -19,6 +19,9 @@ use crate::{
     work::CONFIRMED_AFTER,
 };
 
+/// Milliseconds.
+const ONE_POLL: u64 = 5_000;
+
 /// How a rule of the preset treats a node.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Serving {
@@ -50,6 +53,8 @@ impl Serving {
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct RuleState {
+    /// As its policy has it, and as it applies to this pod.
+    of_policy: Arc<Rule>,
     rule: Arc<Rule>,
     course: AgingSample,
     /// For `stalled`: the position of the head. Boxed, because the other rules of each target have none.
@@ -66,8 +71,10 @@ pub(super) struct RuleState {
 
 impl RuleState {
     pub fn new(rule: &Rule, serving: Serving, now: Mono) -> Self {
+        let rule = Arc::new(rule.clone());
         let mut state = Self {
-            rule: Arc::new(rule.clone()),
+            of_policy: Arc::clone(&rule),
+            rule,
             course: AgingSample::not_yet(now),
             mark: None,
             arrival: None,
@@ -82,6 +89,24 @@ impl RuleState {
 
     pub fn rule(&self) -> &Rule {
         &self.rule
+    }
+
+    pub fn rule_of_policy(&self) -> &Rule {
+        &self.of_policy
+    }
+
+    /// For a rule on the age of the last work: lowers the age that breaches it, or gives it back that of its policy.
+    pub fn limit_age(&mut self, limit: Option<Duration>) {
+        let limit = limit.and_then(|limit| i64::try_from(limit.as_micros()).ok());
+        self.rule = match (limit, self.of_policy.condition, self.of_policy.trigger) {
+            (Some(limit), Condition::Above(usual), Trigger::For(hold)) if limit < usual => Arc::new(Rule {
+                condition: Condition::Above(limit),
+                trigger: Trigger::For(hold.min(ONE_POLL)),
+                clear_at: self.of_policy.clear_at.map(|at| at.min(limit)),
+                ..Rule::clone(&self.of_policy)
+            }),
+            _ => Arc::clone(&self.of_policy),
+        };
     }
 
     /// Its history stays.

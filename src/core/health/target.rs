@@ -15,7 +15,7 @@ use crate::{
     chain::NetworkView,
     policy::{Condition, Limit, Policy, Rule},
     signal::{Arrival, LatestValues, Mono, Poll, Progress, Reading, Signal, Unknown},
-    work::{Loss, MissingWork, Proof, RoleWork},
+    work::{Loss, MissingWork, Proof, RoleWork, ShortWaits},
 };
 
 /// The observations and the health of one target: one pod uid under one policy.
@@ -65,12 +65,37 @@ impl TargetState {
         let mut before = std::mem::take(&mut self.rules);
         self.rules = Vec::with_capacity(policy.rules.len());
         for rule in &policy.rules {
-            let known = before.iter().position(|state| state.rule() == rule);
+            let known = before.iter().position(|state| state.rule_of_policy() == rule);
             let serving = Serving::of(policy, rule);
             let kept = known.map(|index| before.swap_remove(index).with(serving));
             self.rules.push(kept.unwrap_or_else(|| RuleState::new(rule, serving, now)));
         }
         self.evaluated_at = self.evaluated_at.max(now);
+        self.set_short_waits(ShortWaits::default());
+    }
+
+    pub fn set_short_waits(&mut self, waits: ShortWaits) {
+        if std::mem::replace(&mut self.work.short_waits, waits) == waits {
+            return;
+        }
+        for state in &mut self.rules {
+            match state.rule().name.as_str() {
+                "preset/unsigned" => state.limit_age(waits.attestations),
+                "preset/deaf" => state.limit_age(waits.events),
+                _ => {}
+            }
+        }
+    }
+
+    /// A rule on the age of the last work breaches only so long after that work (milliseconds): up to two epochs for a validator client.
+    pub fn time_unnoticed(&self, finding: &Finding) -> u64 {
+        let rule = self.rules.iter().map(RuleState::rule).find(|rule| rule.name == finding.rule);
+        match rule.map(|rule| (rule.signal, rule.condition)) {
+            Some((Signal::LastSignedAge | Signal::RelayEventsAge | Signal::FeedAge, Condition::Above(micros))) => {
+                micros.unsigned_abs() / 1_000
+            }
+            _ => 0,
+        }
     }
 
     /// Stores the result of a poll. Call `evaluate` after each: a window of samples counts only those that were evaluated.

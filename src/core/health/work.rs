@@ -17,7 +17,10 @@ use crate::{
     chain::NetworkView,
     policy::{Condition, Policy, Rule, Trigger},
     signal::{HeadHistory, LatestValues, Mono, Progress, Signal, Unknown, Value, slow_block},
-    work::{Fault, History, Limits, Loss, Observed, PAUSE, Proof, RoleWork, Sequencing, Span, Verdict, judge},
+    work::{
+        Fault, History, Limits, Loss, Observed, PAUSE, Proof, RoleWork, Sequencing, ShortWaits, Span, Verdict,
+        judge,
+    },
 };
 
 /// Polls do not begin exactly when they are due.
@@ -33,6 +36,7 @@ pub struct Work {
     pub verdict: Verdict,
     pub role: RoleWork,
     pub sequencing: Sequencing,
+    pub short_waits: ShortWaits,
     /// Whether its process has not answered yet.
     pub is_starting: bool,
     /// Since when the time of its newest block has not been recent.
@@ -144,6 +148,7 @@ impl Work {
         };
         Limits {
             wait: wait.map(|wait| wait.saturating_add(seen_late)),
+            short_wait: self.short_waits.hang.filter(|_| loss == Loss::Answers && wait.is_some()),
             // A validator that answers only now and then may sign all the same.
             adds_up: !(self.is_validator && loss == Loss::Answers),
             recovery: state

@@ -16,6 +16,8 @@ use crate::{
 
 /// A step that is due at the same moment as an alert comes first.
 const STEP_FIRST: u64 = 1_000;
+/// The same for the page about a halt that began with the outage, and is seen up to a block and a poll later.
+const HALT_FIRST: u64 = 15_000;
 /// A change of the leader delays a step by about this, so the page about its absence waits as much longer.
 const CHANGE_OF_LEADER: u64 = 40_000;
 
@@ -277,6 +279,10 @@ impl Outages {
                 let is_standby = self.standbys.contains(replica);
                 let patience = if is_standby { LONGEST_PATIENCE + STEP_FIRST } else { patience };
                 let patience = patience + if outage.is_resumed { CHANGE_OF_LEADER } else { 0 };
+                let chain_stands = target.is_some_and(|of| {
+                    of.chain.known && now.since(of.chain.risen_at) > MINUTE.max(of.chain.patience)
+                });
+                let patience = patience + if chain_stands { HALT_FIRST } else { 0 };
                 let deadline = outage.since.plus(patience);
                 // No event says that a verification has lasted too long for a validator.
                 let again = (policy.role == Role::Validator && matches!(handling, Handling::Repairing))

@@ -79,6 +79,7 @@ pub fn facts() -> Given {
             never_healthy: false,
             restart_has_failed: false,
             only_reconnects: false,
+            has_short_wait: false,
             past: crate::snapshot::PastFacts::default(),
             outranks: Vec::new(),
             restart_obstacle: None,

@@ -1,10 +1,10 @@
 //! What the steps `grow`, `memory`, `move`, `resync` and `upgrade` need to know of a pod.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 use mainstay_resources::{NodeRemediation, ResyncReport, SIGNING, Size};
 
-use super::PodView;
+use super::{PodView, probe::KubeletProbe};
 use crate::{client::PodSetup, policy::Policy, signal::Server};
 
 /// The names that public charts give the volume of a chain.
@@ -50,6 +50,7 @@ pub fn is_pull_failure(reason: &str) -> bool {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct ContainerView {
     pub name: String,
     pub image: String,
@@ -74,6 +75,13 @@ pub struct ContainerView {
     pub was_killed_for_memory: bool,
     /// Its restarts, and one more while it waits for the next.
     pub exits: u64,
+    /// The length of its last run, if that ended as after SIGTERM or SIGKILL.
+    pub run_before_signal: Option<Duration>,
+    pub liveness_probe: Option<Box<KubeletProbe>>,
+    pub startup_probe: Option<Box<KubeletProbe>>,
+    pub has_stop_hook: bool,
+    /// Whether it may write to a volume that outlasts the pod.
+    pub stores_data: bool,
 }
 
 impl ContainerView {

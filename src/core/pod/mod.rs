@@ -3,6 +3,7 @@
 mod details;
 mod json;
 mod pinned_images;
+mod probe;
 pub mod readiness;
 mod rotation;
 mod standby;

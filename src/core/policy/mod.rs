@@ -109,6 +109,13 @@ pub struct Written {
     pub silence_rule: bool,
     pub head_rules: bool,
     pub signature_rule: bool,
+    /// Whether it has spelled out the rule on answers, signatures or events, if only with the preset's numbers.
+    #[serde(skip)]
+    pub silence_wait: bool,
+    #[serde(skip)]
+    pub signature_wait: bool,
+    #[serde(skip)]
+    pub event_wait: bool,
     /// `attempts`, `onlyIfHelped` or `newIncidentAfter`.
     pub attempts: bool,
     /// `cooldown` or `backoff`.

@@ -1,14 +1,78 @@
 //! The family, the role and the source of each kind of software.
 
 use mainstay_resources::{
-    Family,
+    Family, RestartCost,
     policy::{Exporter, PortName, Role},
 };
 use serde_json::{Value, json};
 
-use crate::{client::Software, policy::SourceKind};
+use crate::{
+    client::{Software, list_clients},
+    policy::{Policy, SourceKind},
+};
+
+impl SourceKind {
+    /// The software that it reads; `None` if that may be any.
+    pub const fn software(&self) -> Option<Software> {
+        Some(match self {
+            Self::CometBft { .. } => Software::CometBft,
+            Self::Substrate(_) => Software::Substrate,
+            Self::Solana { .. } => Software::Solana,
+            Self::Execution(_) => Software::Execution,
+            Self::Consensus(_) => Software::Beacon,
+            Self::OpNode(_) => Software::OpNode,
+            Self::Api { .. } => Software::OtherNode,
+            Self::Web3Signer(_) => Software::Web3Signer,
+            Self::Hermes(_) => Software::Hermes,
+            Self::Chainlink(_) => Software::Chainlink,
+            Self::Scrape { reads: Some(exporter), .. } => match exporter {
+                Exporter::CometBFT => Software::CometBft,
+                Exporter::Substrate => Software::Substrate,
+                Exporter::Solana => Software::Solana,
+                Exporter::EthereumExecution => Software::Execution,
+                Exporter::EthereumConsensus => Software::Beacon,
+                Exporter::EthereumValidator => Software::ValidatorClient,
+                Exporter::Hermes => Software::Hermes,
+                Exporter::Rly => Software::Rly,
+                Exporter::Hyperlane => Software::HyperlaneRelayer,
+                Exporter::Chainlink => Software::Chainlink,
+                Exporter::Pyth => Software::Pyth,
+                Exporter::Machine => return None,
+            },
+            _ => return None,
+        })
+    }
+}
+
+impl Policy {
+    fn list_software(&self) -> impl Iterator<Item = Software> {
+        self.sources.iter().filter_map(|source| source.kind.software())
+    }
+
+    pub fn restart_cost(&self) -> RestartCost {
+        let of_client = self.client.as_ref().and_then(|client| client.spec.restart_cost);
+        of_client.or_else(|| self.list_software().map(Software::restart_cost).max()).unwrap_or(RestartCost::High)
+    }
+
+    /// Whether the file of every client that its sources may read shows that a kill loses nothing.
+    pub fn is_kill_safe(&self) -> bool {
+        let is_safe = |software| {
+            let clients = list_clients().iter().filter(|client| client.kind == Some(software));
+            clients.map(|client| client.kill_is_safe.is_some()).min() == Some(true)
+        };
+        self.list_software().map(is_safe).min() == Some(true)
+    }
+}
 
 impl Software {
+    pub const fn restart_cost(self) -> RestartCost {
+        match self {
+            Self::CometBft | Self::Substrate => RestartCost::Medium,
+            _ if self.is_node() => RestartCost::High,
+            _ => RestartCost::Low,
+        }
+    }
+
     pub const fn family(self) -> Family {
         match self {
             Self::CometBft | Self::CometBftSigner | Self::Hermes | Self::Rly => Family::CometBFT,

@@ -262,7 +262,7 @@ pub const WEB3SIGNER: &[Signal] = &[Signal::Reachable, Signal::RpcLatency, Signa
 pub const HERMES: &[Signal] = &[Signal::Reachable, Signal::RpcLatency, Signal::RelayWorkers];
 
 /// Signals from a Chainlink node.
-pub const CHAINLINK: &[Signal] = &[Signal::Reachable, Signal::RpcLatency, FAILING_CHECKS];
+pub const CHAINLINK: &[Signal] = &[Signal::Reachable, Signal::RpcLatency, FAILING_CHECKS, Signal::RelayLag];
 
 /// Signals from a price feed.
 pub const FEED: &[Signal] = &[Signal::FeedAge, Signal::FeedOverdue];
@@ -296,6 +296,15 @@ impl Source {
             _ => 0,
         };
         (3 * self.every).max(self.every + self.timeout).max(scraped)
+    }
+
+    /// The timeout after one that has run out, if that is the preset's. These clients do their work however slowly they
+    /// report it, and a throttled CPU or a large page must not look like a hang.
+    pub fn patient_timeout(&self) -> Option<u64> {
+        let only_reports =
+            self.kind.software().is_some_and(|of| !of.is_node() && of != crate::client::Software::Web3Signer);
+        Some((2 * self.every).min(10_000))
+            .filter(|patient| only_reports && self.timeout == 2_000 && *patient > self.timeout)
     }
 }
 

@@ -42,6 +42,8 @@ pub(super) fn find(
     let is_copy = |name: &str| copies.is_some_and(|copies| copies.split(',').any(|copy| copy.trim() == name));
     let is_chosen = |name: &str, is_present: bool, differs: bool| is_present && (differs || !is_copy(name));
     let (spec, guard) = (&object.spec, &object.spec.guard);
+    let has_wait =
+        |name: &str| has_rule(name) || (copies.is_none() && spec.rules.iter().any(|rule| rule.name == name));
     let restart = spec.remediation.as_ref().and_then(|steps| steps.restart.clone()).unwrap_or_default();
     let [attempts, usual_attempts] = restarts.map(|step| step.map(|step| (step.attempts, step.only_if_helped)));
     let [cooldown, usual_cooldown] =
@@ -50,6 +52,9 @@ pub(super) fn find(
         silence_rule: has_rule("preset/silent"),
         head_rules: has_rule("preset/stalled") || has_rule("preset/behind"),
         signature_rule: has_rule("preset/unsigned"),
+        silence_wait: has_wait("preset/silent"),
+        signature_wait: has_wait("preset/unsigned"),
+        event_wait: has_wait("preset/deaf"),
         attempts: is_chosen(
             "attempts",
             restart.attempts.is_some() || restart.only_if_helped == Some(false),

@@ -53,11 +53,13 @@ pub struct CounterReading {
 pub struct QuorumReport {
     pub threshold: Option<u32>,
     pub own_name: String,
+    /// The time since the quorum last signed (milliseconds), as far as this member knows.
+    pub signature_age: Option<u64>,
     /// The other members that take part, wherever they run.
     pub others: std::collections::BTreeSet<String>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Position {
     Height(u64),
     /// The events since its start. Each block has at least one.

@@ -15,6 +15,7 @@ use crate::{
 
 /// A network at one instant.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct NetworkSnapshot {
     pub plan: Arc<NetworkPlan>,
     /// Its head according to a quorum.
@@ -25,6 +26,8 @@ pub struct NetworkSnapshot {
     pub is_pausing: bool,
     /// Whether it has stalled only according to own nodes that have no peers, and so cannot know.
     pub lacks_peers: bool,
+    /// Whether it has stalled at a block for which an own node has another state than the references.
+    pub has_disputed_state: bool,
     pub own_halt: Option<OwnHalt>,
     /// The last result of each reference.
     pub references: Vec<(String, Result<u64, Unknown>)>,
@@ -75,6 +78,7 @@ impl NetworkSnapshot {
             Some(halt) if halt.is_sequencer => Cause::Stalled,
             Some(_) => Cause::Hung,
             None if self.lacks_peers => Cause::Upstream,
+            None if self.has_disputed_state => Cause::WrongState,
             None => Cause::ChainHalted,
         }
     }

@@ -63,6 +63,8 @@ pub struct TargetSnapshot {
     pub accepts_connections: bool,
     /// When it last took one and did not answer in time.
     pub timed_out_at: Option<Mono>,
+    /// By its oldest critical finding, if it has one.
+    pub last_worked_at: Option<Mono>,
     /// What its log shows about the present outage.
     pub logged: Option<LoggedCause>,
     pub inspection: Option<Arc<Inspection>>,

@@ -53,6 +53,9 @@ pub struct TargetFacts {
     /// Whether its restart only ends its connections to a former upstream, and so is no attempt to repair it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_reconnects: bool,
+    /// Whether its process has worked, and its restart is cheap enough to be due sooner than the preset's rules say.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_short_wait: bool,
     #[serde(default, skip_serializing_if = "PastFacts::is_empty")]
     pub past: PastFacts,
     /// The remediations (uids) whose concurrency lock it does not wait for.

@@ -23,6 +23,8 @@ pub const CONFIRMED_AFTER: Duration = Duration::from_secs(15);
 pub struct Limits {
     /// The lost time that calls for a step; `None` if none does.
     pub wait: Option<Duration>,
+    /// A shorter one for the failure that lasts now. Failures never add up to it.
+    pub short_wait: Option<Duration>,
     /// Whether several failures may add up to the wait.
     pub adds_up: bool,
     /// The work that ends a fault, unless the pod is unreliable.
@@ -33,8 +35,13 @@ pub struct Limits {
 
 impl Limits {
     /// For a loss that leads to no step, with the presets' interval of polls.
-    pub const WITHOUT_RULE: Self =
-        Self { wait: None, adds_up: true, recovery: Duration::from_secs(10), noise: Duration::from_secs(8) };
+    pub const WITHOUT_RULE: Self = Self {
+        wait: None,
+        short_wait: None,
+        adds_up: true,
+        recovery: Duration::from_secs(10),
+        noise: Duration::from_secs(8),
+    };
 }
 
 /// The failures of one kind since the pod last recovered.
@@ -117,7 +124,8 @@ fn find_fault(history: &History, loss: Loss, limits: &Limits, now: Mono) -> Opti
     // A step stays due while the pod recovers, unless only single failures count.
     let recent = earlier.partition_point(|of| of.clock + of.lost + TWO_MINUTES <= newest.clock);
     let decisive = if limits.adds_up || !is_unreliable { recent } else { earlier.len() };
-    let has_lasted = limits.wait.is_some_and(|wait| failures[decisive..].iter().any(|of| of.lasted >= wait));
+    let has_lasted = limits.wait.is_some_and(|wait| failures[decisive..].iter().any(|of| of.lasted >= wait))
+        || limits.short_wait.is_some_and(|wait| newest.lasted >= wait);
     let have_added_up = limits
         .wait
         .filter(|_| limits.adds_up)
@@ -153,7 +161,8 @@ fn find_fault(history: &History, loss: Loss, limits: &Limits, now: Mono) -> Opti
         needs_step,
         have_added_up,
         needs_step_at: limits
-            .wait
+            .short_wait
+            .or(limits.wait)
             .filter(|_| has_symptom)
             .and_then(|wait| wait.checked_sub(newest.lasted))
             .map(|left| now.after(left)),

@@ -16,6 +16,7 @@ mod signer;
 #[cfg(test)]
 mod tests;
 mod validator;
+mod waits;
 
 pub use ages::ResumedAges;
 pub use counters::{Circumstances, Counters};
@@ -25,6 +26,7 @@ pub use judge::{CONFIRMED_AFTER, Fault, Limits, Verdict, judge};
 pub use node::Observed;
 pub use sequencer::Sequencing;
 pub use validator::ValidatorWork;
+pub use waits::{LONGEST_WAIT, RestartFacts, ShortWaits, Wait};
 
 use crate::{
     chain::Chain,
@@ -51,7 +53,7 @@ pub enum RoleWork {
     Sequencer,
     Validator(ValidatorWork),
     Relayer(Box<relayer::RelayerWork>),
-    Oracle(oracle::OracleWork),
+    Oracle(Box<oracle::OracleWork>),
 }
 
 /// What keeps a pod from being healthy although no rule breaches.
@@ -82,7 +84,7 @@ impl RoleWork {
             Role::Validator if reads_op_node(&policy.sources) => Self::Sequencer,
             Role::Validator => Self::Validator(ValidatorWork::default()),
             Role::Relayer => Self::Relayer(Box::default()),
-            Role::Oracle => Self::Oracle(oracle::OracleWork::default()),
+            Role::Oracle => Self::Oracle(Box::default()),
         }
     }
 
@@ -99,9 +101,15 @@ impl RoleWork {
             (Self::Oracle(oracle), SourceKind::Feed { .. }) => {
                 oracle.note_feed(poll, networks(&policy.network).map(|(_, chain)| chain));
             }
+            (Self::Oracle(oracle), _) => return Vec::from_iter(oracle.lags.measure(poll, policy, networks)),
             _ => {}
         }
         Vec::new()
+    }
+
+    /// For a relayer that gets none of the blocks of a chain: how long it may go without events.
+    pub fn find_event_wait(&self) -> Option<std::time::Duration> {
+        if let Self::Relayer(relayer) = self { relayer.lags.event_wait } else { None }
     }
 
     /// What the pod loses now.
@@ -133,7 +141,7 @@ impl RoleWork {
             Self::Node | Self::Sequencer => None,
             Self::Validator(validator) | Self::Signer(validator) => validator.find_missing_work(),
             Self::Relayer(relayer) => relayer.find_missing_work(policy, values, answers_since, now),
-            Self::Oracle(oracle) => oracle.find_missing_work(policy, values),
+            Self::Oracle(oracle) => oracle.find_missing_work(policy, values, answers_since, now),
         }
     }
 }

@@ -1,12 +1,15 @@
-//! How far a relayer is behind each of its networks. Events that arrive do not show that: its node may fall behind.
+//! How far a relayer or an oracle is behind each of its networks. Events that arrive do not show that: its node may fall behind.
 //!
 //! The lag is a time that Mainstay has measured, so that a wrong `blockTime` cannot lead to a restart.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    time::Duration,
+};
 
 use mainstay_resources::Family;
 
-use super::Networks;
+use super::{LONGEST_WAIT, Networks, PAUSE, waits::SHORTEST_EVENT_PAUSE};
 use crate::{
     policy::Policy,
     signal::{Mono, Poll, Position, Reported, Signal, Value},
@@ -24,6 +27,8 @@ pub(super) struct RelayLags {
     by_network: BTreeMap<String, ChainLag>,
     /// Where no head is known to compare with: the longest time (milliseconds) without events that is no reason for doubt.
     pub longest_pause: Option<u64>,
+    /// While it gets none of the blocks of a chain: the time of ten of them, and at least an ordinary pause.
+    pub event_wait: Option<Duration>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -31,6 +36,10 @@ struct ChainLag {
     /// The network's heads that the relayer has not reached, with the time at which each was first seen.
     unreached: VecDeque<(u64, Mono)>,
     counted: Option<CountedHeight>,
+    /// Its last position, and the head of the network when it got there.
+    position: Option<(Position, u64)>,
+    /// Since when the network has had a later block.
+    lacks_blocks_since: Option<Mono>,
     has_kept_up: bool,
 }
 
@@ -53,6 +62,9 @@ impl RelayLags {
         self.longest_pause =
             all().map(|(plan, _)| (5 * plan.block_time).max(SLOW_BLOCK)).max().filter(|_| lacks_head);
         let mut before = std::mem::take(&mut self.by_network);
+        // Hyperlane renews its heights only once a minute.
+        let shortest = if policy.family == Family::CometBFT { SHORTEST_EVENT_PAUSE } else { LONGEST_WAIT };
+        self.event_wait = None;
         let lags = names().filter_map(|name| {
             let (plan, chain) = networks(name)?;
             // Hyperlane has names for chains, where the others have ids.
@@ -60,6 +72,10 @@ impl RelayLags {
                 poll.reported.positions.iter().find(|(label, _)| *label == plan.chain_id || label == name)?;
             let head = chain.head()?.height;
             let lag = self.by_network.entry(name.clone()).or_insert(before.remove(name).unwrap_or_default());
+            if lag.gets_no_blocks(*position, head, poll.observed_at) {
+                let wait = Duration::from_millis(10 * plan.block_time).max(shortest);
+                self.event_wait = self.event_wait.max(Some(wait));
+            }
             Some((lag.measure(*position, head, poll.observed_at), label))
         });
         let (lag, label) = lags.max()?;
@@ -80,6 +96,14 @@ impl RelayLags {
 }
 
 impl ChainLag {
+    /// Whether the network has made several blocks, for longer than a pause, since its position last changed.
+    fn gets_no_blocks(&mut self, position: Position, head: u64, now: Mono) -> bool {
+        let (_, had) =
+            *self.position.insert(self.position.filter(|(last, _)| *last == position).unwrap_or((position, head)));
+        self.lacks_blocks_since = (head > had).then(|| self.lacks_blocks_since.unwrap_or(now));
+        head.saturating_sub(had) >= 3 && self.lacks_blocks_since.is_some_and(|since| now.since(since) >= PAUSE)
+    }
+
     /// In milliseconds. It does not grow while the chain stands.
     fn measure(&mut self, position: Position, head: u64, now: Mono) -> u64 {
         // A higher head was that of a wrong reference.

@@ -18,7 +18,7 @@ const RELAYS_WITHIN: u64 = 90_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RelayerWork {
-    lags: RelayLags,
+    pub(super) lags: RelayLags,
     /// Its backlog and its count of deliveries at the last poll.
     counts: Option<(i128, i128)>,
     delivered_at: Mono,

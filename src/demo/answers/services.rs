@@ -22,6 +22,11 @@ pub(super) fn answer(node: &Node, path: &str) -> Option<Answer> {
             let health = json!({"data": [{"type": "checks", "id": check["name"], "attributes": check}]});
             Answer::health(&health, is_ready, StatusCode::MULTI_STATUS)
         }
+        (Software::Chainlink, "/metrics") => Answer::text(format!(
+            "head_tracker_current_head{{evmChainID={}}} {}\n",
+            json!(node.chain_id()),
+            node.head
+        )),
         (Software::Hermes, "/state") => {
             Answer::json(&json!({"status": "success", "result": {"workers": {"Packet": [{"id": 1}, {"id": 2}]}}}))
         }

@@ -1,4 +1,5 @@
-//! PURE. The metrics of Ethereum validator clients, each with one key: that has the longest pauses between two duties.
+//! PURE. The metrics of Ethereum validator clients. The first key has the longest pauses between two duties, and the
+//! duties of further keys are spread evenly.
 
 use super::{Node, beacon::SLOTS_PER_EPOCH};
 use crate::chain::ValidatorClient;
@@ -9,14 +10,15 @@ pub(super) const fn slot_of_duty(epoch: u64) -> u64 {
 }
 
 /// Those of this process, up to a slot.
-fn count_duties(node: &Node, last: u64) -> usize {
+fn count_duties(node: &Node, last: u64) -> u64 {
     let first = node.symptoms.started_at + 1;
     let epochs = first / SLOTS_PER_EPOCH..=last / SLOTS_PER_EPOCH;
-    epochs.filter(|epoch| (first..=last).contains(&slot_of_duty(*epoch))).count()
+    let further = (last + 1).saturating_sub(first) * node.symptoms.further_keys / SLOTS_PER_EPOCH;
+    epochs.filter(|epoch| (first..=last).contains(&slot_of_duty(*epoch))).count() as u64 + further
 }
 
 pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
-    let keys = u64::from(!node.symptoms.lacks_key);
+    let keys = if node.symptoms.lacks_key { 0 } else { 1 + node.symptoms.further_keys };
     let attestations = count_duties(node, node.symptoms.last_duty.unwrap_or(node.head));
     let (counter, gauges) = match client {
         ValidatorClient::Lighthouse => {
@@ -35,7 +37,12 @@ pub(super) fn page(node: &Node, client: ValidatorClient) -> String {
         }
         ValidatorClient::Prysm => (
             r#"validator_successful_attestations{pubkey="0x01"}"#,
-            format!("validator_statuses{{index=\"0x1\",pubkey=\"0x01\"}} {}\n", 3 * keys),
+            (1..=keys.max(1))
+                .map(|key| {
+                    format!("validator_statuses{{index=\"{key:#x}\",pubkey=\"{key:#04x}\"}} {}\n", 3 * keys.min(1))
+                })
+                .collect::<Vec<_>>()
+                .concat(),
         ),
         ValidatorClient::Teku => (
             r#"validator_duties_performed_total{result="success",type="attestation"}"#,

@@ -112,6 +112,7 @@ impl<'a> Fleet<'a> {
                 node.is_op_geth = workload.execution_of.is_some() && drill.execution_network().is_none();
                 node.is_sequencer = workload.is_sequencer() && node.name.ends_with("-0");
                 node.hides_last_lines = drill.has_default_rights;
+                node.further_keys = workload.keys.saturating_sub(1) as u64;
                 node.sources = std::sync::Arc::clone(&sources);
                 node.has_irregular_blocks = drill.network.timing() != mainstay_resources::BlockTiming::Regular;
                 nodes.push(node);

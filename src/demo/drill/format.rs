@@ -89,6 +89,9 @@ pub(super) struct Workload {
     #[serde(default)]
     pub owner: Owner,
     pub client: Option<Client>,
+    /// Those of each validator client.
+    #[serde(default = "one")]
+    pub keys: usize,
     #[serde(default = "seconds::<10>")]
     pub starts_in: Duration,
     #[serde(default)]

@@ -30,6 +30,9 @@ const FAILING: u8 = 10;
 /// Neither does one with this latency.
 const TOO_SLOW: Duration = Duration::from_secs(2);
 
+/// The same for software whose answers only report its work.
+const TOO_SLOW_TO_REPORT: Duration = Duration::from_secs(10);
+
 /// What op-geth 1.101701.0 lost by a kill: it came back at block 128 of 355.
 const UNFLUSHED_BLOCKS: u64 = 227;
 /// The state sync of a small real chain takes about as long.
@@ -133,6 +136,7 @@ pub(super) struct Node<'a> {
     pub quorum: Option<(usize, Vec<(String, bool)>)>,
     pub sources: Arc<Vec<mainstay_core::policy::Source>>,
     pub has_irregular_blocks: bool,
+    pub further_keys: u64,
     /// For a client with counters: the height since which it cannot sign.
     unsigned_since: Option<u64>,
     /// When it last had every block.
@@ -179,6 +183,7 @@ impl<'a> Node<'a> {
             quorum: None,
             sources: Arc::default(),
             has_irregular_blocks: false,
+            further_keys: 0,
             unsigned_since: None,
             level_at: 0,
             process,
@@ -485,8 +490,17 @@ impl<'a> Node<'a> {
             return 100;
         }
         let faults = self.request_faults(at.now).into_iter();
+        let only_reports = matches!(
+            self.software,
+            Software::ValidatorClient(_)
+                | Software::Hermes
+                | Software::Hyperlane
+                | Software::Chainlink
+                | Software::Pyth
+        );
+        let too_slow = if only_reports { TOO_SLOW_TO_REPORT } else { TOO_SLOW };
         let failing =
-            faults.filter(|(fault, _)| !matches!(fault, RequestFault::Delay(latency) if *latency < TOO_SLOW));
+            faults.filter(|(fault, _)| !matches!(fault, RequestFault::Delay(latency) if *latency < too_slow));
         failing.map(|(_, percent)| percent).max().unwrap_or(0)
     }
 

@@ -111,6 +111,8 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
         "signs: only nodes of CometBFT show their voting power",
     )?;
     let network = drill.network_of(workload);
+    require((1..=100_000).contains(&workload.keys), "keys: write 1 to 100000")?;
+    require(workload.keys == 1 || workload.is_validator_client(), "keys: only a validator client has several")?;
     match workload.client {
         None => {}
         Some(Client::Besu | Client::OpNode) => require(

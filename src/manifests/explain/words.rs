@@ -6,6 +6,7 @@ use mainstay_core::policy::{
     ChainKind, Policy, Source, SourceKind, preset, required_healthy,
     words::{duration, sentence},
 };
+use mainstay_core::work::{LONGEST_WAIT, RestartFacts};
 use mainstay_resources::{
     HealthyShare, NodeHealthPolicy,
     policy::{Mode, PortName, Role, Severity},
@@ -16,6 +17,7 @@ pub fn explain(object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) -> 
     page.head(policy);
     page.sources(object, policy);
     page.rules(object, policy, chain);
+    page.waits(policy);
     page.escalation(object, policy);
     page.guards(object, policy);
     page.0
@@ -98,6 +100,13 @@ impl Page {
                 duration(source.stale_after())
             );
             self.line(&text, own);
+            if policy.dates_hangs_closely(source) {
+                self.from(
+                    "  its status also between these polls",
+                    false,
+                    "a hang counts from the first that fails",
+                );
+            }
         }
     }
 
@@ -120,6 +129,43 @@ impl Page {
                 let why = format!("{}: not evaluated, no source reports {}", rule.name, rule.signal.name());
                 self.line(&why, false);
             }
+        }
+    }
+
+    /// What the pods themselves add to the cost of a restart is in the policy's status.
+    fn waits(&mut self, policy: &Policy) {
+        let has_rule =
+            |name: &str, is_written: bool| !is_written && policy.rules.iter().any(|rule| rule.name == name);
+        let (cost, written) = (policy.restart_cost(), policy.written);
+        let hang = RestartFacts::of_cost(cost).find_wait();
+        if hang.time >= LONGEST_WAIT || policy.has_quorum() || policy.escalation.fails_over_first() {
+            return;
+        }
+        let who = if policy.serves_clients() { "a lone node" } else { "a pod" };
+        let hang = (
+            has_rule("preset/silent", written.silence_wait),
+            format!(
+                "{who} that has worked and hangs: after {} s, or as long as its start took",
+                hang.time.as_secs()
+            ),
+            hang.reason,
+        );
+        let attestations = (
+            has_rule("preset/unsigned", written.signature_wait) && policy.has_only_validator_clients(),
+            "a client that stops attesting: after 156 s with 32 keys, 90 s with 100".into(),
+            "some of its keys have a duty in that time",
+        );
+        let events = (
+            has_rule("preset/deaf", written.event_wait),
+            "a relayer that gets none of a chain's blocks: after 10 of them and 60 s (Hyperlane: 3 min)".into(),
+            "its node may pause for a compaction",
+        );
+        let waits: Vec<_> = [hang, attestations, events].into_iter().filter(|(applies, ..)| *applies).collect();
+        if !waits.is_empty() {
+            self.title("Sooner than by these rules, because a restart costs little (`mainstay status` has the wait of each pod)");
+        }
+        for (_, text, why) in waits {
+            self.from(&text, false, why);
         }
     }
 

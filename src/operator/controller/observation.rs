@@ -301,7 +301,7 @@ impl Probes {
                 references: &network.references,
             };
             if let Some(source) = AnySource::at(target, &probe.source, client) {
-                let every = Duration::from_millis(probe.source.every);
+                let every = Duration::from_millis(probe.every);
                 let asks = self.heights.of(&network.name);
                 let share = probe.target.policy.namespace.clone();
                 let repeats_failures = probe.repeats_failures;
@@ -316,6 +316,7 @@ impl Probes {
                         self.shared.entry((network.name.clone(), network.chain_id.clone())).or_default(),
                     ),
                 });
+                let source = source.with_timeouts_of(&probe.source);
                 runner.spawn(Probe { key, source, share, every, repeats_failures, asks }, running);
             }
         };

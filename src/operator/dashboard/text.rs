@@ -8,7 +8,8 @@ use mainstay_analysis::incidents::{
 use mainstay_core::signal::text::line;
 
 use super::facts::{
-    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_steps, format, names,
+    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_steps, describe_waits,
+    format, names,
 };
 
 /// The width of the headings of an account.
@@ -105,12 +106,12 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
             );
         }
     }
-    for ProtectedPolicies { policies, steps } in ProtectedPolicies::list(state, filter) {
+    for ProtectedPolicies { policies, steps, waits } in ProtectedPolicies::list(state, filter) {
         say(None, "");
         for (row, names) in policies.chunks(4).enumerate() {
             say(None, &format!("{} {}", if row == 0 { "If a pod fails in" } else { "or in" }, names.join(", ")));
         }
-        for sentence in describe_steps(&steps) {
+        for sentence in describe_steps(&steps).into_iter().chain(describe_waits(&waits, None)) {
             say(None, &format!("  {sentence}"));
         }
     }

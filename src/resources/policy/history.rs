@@ -94,6 +94,8 @@ pub struct StoredPod {
     pub restarts: i64,
     /// Since when it has been watched.
     pub since: i64,
+    /// The seconds from its start to its first work, if they make its wait longer.
+    pub start_took: Option<i64>,
     /// Its last crashes.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<i64>,

@@ -31,7 +31,7 @@ pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalle
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
 pub use status::{
     Counts, ExpectedDuty, FormerImage, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus,
-    Protection, ReplicaRecord, TargetStatus,
+    Protection, ReplicaRecord, RestartWait, TargetStatus,
 };
 pub use telemetry::{
     CometBftSource, Exporter, FeedSource, HttpJsonSource, PortName, PortSource, PrometheusSource, ScrapeSource,

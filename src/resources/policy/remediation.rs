@@ -88,8 +88,8 @@ pub struct Reroute {
 pub struct Restart {
     /// Time from the end of the old pod to a healthy target. Default: the preset's.
     pub within: Option<Duration>,
-    /// A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for two minutes. Any
-    /// other pod keeps its own, and so does a member of a failover group. Default: none.
+    /// A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for its wait, or for two
+    /// minutes. Any other pod keeps its own, and so does a member of a failover group. Default: 5s where a kill loses nothing.
     pub grace_if_hung: Option<Duration>,
     /// Maximum number of restarts in one incident. Default: the preset's, which a replica gets back after some minutes of work.
     #[schemars(range(min = 1, max = 10))]

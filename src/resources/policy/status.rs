@@ -33,6 +33,9 @@ pub struct NodeHealthPolicyStatus {
     /// Whether a pod that failed now would be restarted, re-routed, failed over and paged, as far as its role allows these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub protection: Vec<Protection>,
+    /// How long its pods may do no work before they are restarted, and why; at most 8 entries for each kind of failure.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<RestartWait>,
     /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
@@ -75,6 +78,21 @@ pub struct Protection {
     /// The one change that would let it happen, or happen for the other pods and faults too.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub change: String,
+}
+
+/// The time for which some pods may fail in one way before they are restarted.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RestartWait {
+    /// `Hang` or `NoAttestations`.
+    pub failure: String,
+    /// The wait.
+    pub seconds: i32,
+    /// Why it is that long.
+    pub reason: String,
+    /// At most 16. Without any, it is about all pods that no other entry names.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub pods: Vec<String>,
 }
 
 /// A full node or sentry that has answered.

@@ -38,6 +38,8 @@ const DUMP_CAP: usize = 4 * BODY_CAP;
 const PEERS: Question = Question::detail(&[Signal::Peers]);
 const MEMPOOL: Question = Question::detail(&[Signal::Mempool]);
 const STATE: Question = Question::evidence(&[Signal::AppHash]);
+/// The same of a reference whose head stands.
+const STATE_IN_A_HALT: Question = Question::detail(&[Signal::AppHash]).of(AskedOf::TargetsAndReferences);
 const PACE: Question = Question::detail(&[Signal::BlockInterval, Signal::TxThroughput]).of(AskedOf::OneTarget);
 const ROUND: Question = Question { every: 120_000, in_doubt: 30_000, ..SIGNER };
 /// The same request to a node that signs.
@@ -92,7 +94,7 @@ impl CometBft {
             let pool = self.reported(session, "/num_unconfirmed_txs", decode::mempool).await;
             report.report(Signal::Mempool, pool, Value::Whole);
         }
-        if report.asks(&STATE) {
+        if report.asks(&STATE) || (report.is_of_standing_reference() && report.asks(&STATE_IN_A_HALT)) {
             let state = self.reported(session, "/abci_info", decode::state).await;
             report.reported.state = state.as_ref().ok().copied().flatten();
             let state = state.and_then(|state| state.ok_or_else(AskError::unsupported));

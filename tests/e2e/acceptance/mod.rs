@@ -4,6 +4,7 @@
 mod chains;
 mod geth;
 mod incidents;
+mod liveness;
 mod nodes;
 mod own_upgrade;
 mod programs;

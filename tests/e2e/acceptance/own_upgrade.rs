@@ -13,8 +13,8 @@ use super::{
     validators::{read_key, wait_until_signing},
 };
 
-/// The preset restarts a hung validator after 75 s, and an upgrade may add a minute (milliseconds).
-const RESTARTED_WITHIN: i64 = 135_000;
+/// The preset restarts a hung validator after 50 s, and an upgrade may add a minute (milliseconds).
+const RESTARTED_WITHIN: i64 = 110_000;
 
 fn list_pods(system: &str) -> BTreeSet<String> {
     let pods = get(&["-n", system, "pods"]);

@@ -37,13 +37,13 @@ pub fn read(beacon: &str, path: &str) -> Value {
     get_json((beacon, API), &format!("/eth/v1/{path}"))["data"].clone()
 }
 
-/// Starts `first-0` and `second-0` as peers, and returns their addresses.
-fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> [String; 2] {
+/// Starts `first-0` and `second-0` as peers, and returns their addresses. The second has the first `own` of `all` keys.
+pub fn start_beacon_nodes(scenario: &Scenario, genesis: i64, (all, own): (u32, u32)) -> [String; 2] {
     let args = format!(
         "dev --genesisTime {genesis} --discv5=false --rest.address 0.0.0.0 --rest.port {API} --rest.namespace * \
-         --subscribeAllSubnets"
+         --subscribeAllSubnets --genesisValidators {all}"
     );
-    let with_keys = format!("{args} --startValidators 0..5 --beaconNodes http://127.0.0.1:{API}");
+    let with_keys = format!("{args} --startValidators 0..{} --beaconNodes http://127.0.0.1:{API}", own - 1);
     scenario.apply(vec![
         stateful_set("first", "beacon", API, &args),
         stateful_set("second", "beacon", API, &with_keys),
@@ -63,7 +63,7 @@ fn start_beacon_nodes(scenario: &Scenario, genesis: i64) -> [String; 2] {
     [first, second]
 }
 
-fn follows_chain(beacon: &str) -> bool {
+pub fn follows_chain(beacon: &str) -> bool {
     let status = read(beacon, "node/syncing");
     let slots = |field: &str| status[field].as_str()?.parse::<u64>().ok();
     status["is_syncing"] == false && slots("head_slot") > Some(2) && slots("sync_distance") == Some(0)
@@ -91,7 +91,7 @@ pub fn wait_for_attestation(beacon: &str, genesis: i64, indices: &[&str]) {
 fn validator_client_whose_beacon_node_dies_attests_through_another() {
     let (scenario, sink) = start_empty("lodestar");
     let (namespace, genesis) = (&scenario.namespace, now() / 1000 + 70);
-    let [first, second] = start_beacon_nodes(&scenario, genesis);
+    let [first, second] = start_beacon_nodes(&scenario, genesis, (8, 6));
     let root = &read(&second, "beacon/genesis")["genesis_validators_root"];
     let steps = json!({"remediation": {"switchUpstream": {"prefer": [{"name": "first"}]}, "restart": {}}});
     // While the preferred node still syncs, the other becomes the upstream, and stays it for an hour.

@@ -159,6 +159,7 @@ fn known_metrics() -> String {
             labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
             let how = match how {
                 How::AsIs => "the value".to_owned(),
+                How::DividedBy(divisor) => format!("divided by {divisor}"),
                 How::Is(number) => format!("1 if it is {number}"),
                 How::IsNot(number) => format!("1 unless it is {number}"),
                 How::SinceUnix => "seconds since that time".to_owned(),

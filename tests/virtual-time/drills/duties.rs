@@ -26,12 +26,12 @@ fn misses_of_a_hung_validator_are_read_from_its_sentry() {
 }
 
 #[test]
-fn validator_is_not_restarted_for_a_compaction_of_a_minute() {
+fn validator_is_not_restarted_for_a_compaction_of_45_seconds() {
     for block_time in ["6s", "1s"] {
         // The period lets the pause begin at other moments of a block and of a poll.
         let report = run_keeping_the_promises(&format!(
             "network: {{family: CometBFT, blockTime: {block_time}, references: 2}}, workloads: [{{name: signer, role: Validator}}],
-             events: [{{fault: hung, lasts: 1m, every: 307s}}], expect: wait, for: 30m"
+             events: [{{fault: hung, lasts: 45s, every: 307s}}], expect: wait, for: 30m"
         ));
         assert_eq!(report.restarts, 0, "{report:#?}");
     }

@@ -90,7 +90,7 @@ fn written_concurrency_and_storm_hold_after_a_trial() {
 fn halt_blocks_the_pods_that_follow_a_trial() {
     let report = run(&format!(
         "network: {{references: 2}}, workloads: [{{name: pod, pods: 4, role: Relayer}}], expect: alert, causes: [ChainHalted, Hung], for: 12m,
-         events: [{{{HANGS}, targets: [pod-0, pod-1, pod-2]}}, {{fault: chainHalt, at: 190s}}]"
+         events: [{{{HANGS}, targets: [pod-0, pod-1, pod-2]}}, {{fault: chainHalt, at: 30s}}]"
     ));
     assert_eq!(report.restarts, 1, "{report:#?}");
 }

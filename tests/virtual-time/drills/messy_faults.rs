@@ -124,8 +124,8 @@ fn lone_node_is_restarted_by_its_peers_while_all_references_fail() {
 #[test]
 fn lone_node_that_answers_once_in_its_hang_is_restarted() {
     let report = run_without_failure(
-        "network: {references: 0}, workloads: [{name: nodes, pods: 1}], events: [{fault: hung, lasts: 50s},
-         {fault: hung, at: 56s, endedBy: [restart]}], expect: repair, within: {restart: 5m}",
+        "network: {references: 0}, workloads: [{name: nodes, pods: 1}], events: [{fault: hung, lasts: 40s},
+         {fault: hung, at: 46s, endedBy: [restart]}], expect: repair, within: {restart: 5m}",
     );
     assert!(report.restarts == 1 && report.pages.is_empty(), "{report:#?}");
 }

@@ -37,6 +37,7 @@ mod sound_data;
 mod trials;
 mod upgrades;
 mod useless_data;
+mod waits;
 
 use std::{
     collections::BTreeMap,

@@ -36,6 +36,43 @@ for: {hours}h
     assert_eq!(report["reroutings"], hours.div_ceil(6), "{report:#}");
 }
 
+/// With single timeouts, pauses of 10 s, slow blocks, rollouts, and compactions where there is a database.
+fn assert_noise_is_quiet(hours: u64) {
+    let describe = |(index, (family, workload, has_database)): (usize, (&str, &str, bool))| {
+        // Two kinds in a row would be a longer pause, so all periods are multiples of the shortest.
+        let compaction = if has_database { "{fault: hung, at: 150s, lasts: 45s, every: 21490s}," } else { "" };
+        format!(
+            "{{name: noise-{index}, about: Noise., network: {{family: {family}, references: 2}}, workloads: [{{name: pods, {workload}}}],
+            events: [{{fault: hung, lasts: 10s, every: 307s}}, {{fault: hung, at: 80s, lasts: 3s, every: 614s}}, {compaction}
+                {{fault: {{slow: {{latency: 1500ms}}}}, requests: 2}}, {{fault: chainHalt, at: 9m, lasts: 30s, every: 1381s}},
+                {{fault: rollout, at: 40m, every: 72h}}], expect: wait, for: {hours}h}}"
+        )
+    };
+    let subjects = [
+        ("CometBFT", "role: Validator", true),
+        ("Substrate", "role: Validator", true),
+        ("EthereumConsensus", "role: Validator, client: lighthouse, keys: 100", false),
+        ("EthereumConsensus", "role: Signer", false),
+        ("CometBFT", "role: Relayer", false),
+        ("EthereumExecution", "role: Oracle", false),
+    ];
+    let text: Vec<_> = subjects.into_iter().enumerate().map(describe).collect();
+    for report in super::run_all("noise", &drill::parse("noise", &text.join("\n---\n")).unwrap()) {
+        assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
+    }
+}
+
+#[test]
+#[ignore = "simulates a month"]
+fn month_of_noise_restarts_and_pages_no_validator_signer_relayer_or_oracle() {
+    assert_noise_is_quiet(number("HOURS", 720));
+}
+
+#[test]
+fn hour_of_noise_restarts_and_pages_no_validator_signer_relayer_or_oracle() {
+    assert_noise_is_quiet(1);
+}
+
 #[test]
 fn pod_is_not_rerouted_for_the_start_that_it_has_just_ended() {
     for starts_in in ["30s", "90s"] {

@@ -129,15 +129,15 @@ fn standby_takes_over_when_the_restart_has_not_helped_and_hands_back() {
 
 #[test]
 fn failover_of_a_relayer_is_finished_by_the_next_operator() {
-    // The first workload is scaled to zero after 180 s, and its hung pod ends 30 s later.
-    for killed_at in [180, 181, 182, 200, 212] {
+    // The first workload is scaled to zero after 22 s, and its hung pod ends 30 s later.
+    for killed_at in [22, 23, 24, 42, 54] {
         let events = format!(
             "events: [{{fault: hung, endedBy: [failover]}}, {{fault: operatorDown, at: {killed_at}s, lasts: 20s}}]"
         );
         let fleet = with_standby("").replace("restart: {}, ", "");
         let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 10m"));
         let [at] = times_of(&report, "workload takes over")[..] else { panic!("{killed_at}: {report:#?}") };
-        assert!(at >= 210 && report.outcome == Outcome::Repaired, "{killed_at}: {report:#?}");
+        assert!(at >= 50 && report.outcome == Outcome::Repaired, "{killed_at}: {report:#?}");
     }
 }
 

@@ -88,7 +88,7 @@ fn release_with_which_a_stall_keeps_returning_is_undone() {
 
 #[test]
 fn validator_client_is_repaired_each_time_although_its_attestations_are_seen_late() {
-    for (event, restarts) in [("hung, returnsAfter: 11m", 5), ("missesDuties, returnsAfter: 20m", 3)] {
+    for (event, restarts) in [("hung, returnsAfter: 11m", 7), ("missesDuties, returnsAfter: 20m", 3)] {
         let report = run(&format!(
             "network: {{family: EthereumConsensus, references: 2}}, expect: repair, for: 80m,
              workloads: [{{name: pod, role: Validator, client: lighthouse}}], events: [{{endedBy: [restart], fault: {event}}}]"

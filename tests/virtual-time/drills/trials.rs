@@ -128,7 +128,7 @@ fn probes_end_a_hang_and_no_stall_and_a_spare_serves_meanwhile() {
             drill::run(&change(&drill::parse("test", &text).unwrap()[0]).with_comparison(), 1).unwrap().service;
         [service.lost / 60, service.lost_with_probes_alone.unwrap() / 60]
     };
-    assert_eq!(measure("hung", Clone::clone), [3, 1]);
+    assert_eq!(measure("hung", Clone::clone), [1, 1]);
     assert_eq!(measure("stalled", Clone::clone), [3, 6]);
     assert_eq!(measure("stalled", drill::Drill::with_spare), [0, 3]);
 }

@@ -32,3 +32,4 @@ writtenDefaults:
   initial-block-retain-height: ["0"]
   initial-block-results-retain-height: ["0"]
   pruning-service-enabled: ["false"]
+# No killIsSafe: the Cosmos SDK commits its stores one by one (store/rootmulti/store.go, 94e1a03).

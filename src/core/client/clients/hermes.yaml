@@ -5,3 +5,4 @@ programs: [hermes]
 namesakes: Programs
 port: 3001
 triedOn: RealProgram
+killIsSafe: "crates/relayer/src/config.rs (1.13.3): with clear_on_start, it finds the waiting packets on the chains again"

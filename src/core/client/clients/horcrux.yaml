@@ -9,4 +9,5 @@ work:
   # Only the fastest members sign, and the leader asks all for nonces about every 15 s.
   within: 30s
   counters: [{age: signer_seconds_since_last_local_ephemeral_share_time}]
-  quorum: {}
+  # It also asks for nonces while no node asks for a signature.
+  quorum: {signatureAge: signer_seconds_since_last_precommit}

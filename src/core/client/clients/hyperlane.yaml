@@ -4,3 +4,4 @@ kind: HyperlaneRelayer
 programs: [hyperlane-agent]
 port: 9090
 chain: "1"
+killIsSafe: "relayer/src/msg/pending_message.rs (f0f8a56): it asks the chain whether a message was delivered"

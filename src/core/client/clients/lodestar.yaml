@@ -12,3 +12,4 @@ fetchSettings: [checkpointsyncurl]
 identityFiles: [peer-id.json, enr, jwt]
 signingFolders: [validator-db, keystores, remoteKeys]
 triedOn: RealProgram
+killIsSafe: "packages/validator/src/services/validatorStore.ts (1.22.0): it awaits the slashing record, and then signs"

@@ -6,3 +6,5 @@ refines: [Nimbus]
 port: 8108
 chain: mainnet
 signs: Always
+killIsSafe: "beacon_chain/validator_client/attestation_service.nim (24.9.0): it records first, and then signs"
+doppelgangersByDefault: true

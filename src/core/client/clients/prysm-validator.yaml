@@ -9,3 +9,6 @@ metricsAddress: monitoring-host
 signs: Always
 signingSettings: [wallet-dir]
 signingFiles: [validator.db, all-accounts.keystore.json]
+killIsSafe: "validator/client/attest.go (7.1.6): it submits only after the slashing record is written"
+# That database is written without a rename.
+killHarmsWith: [enable-minimal-slashing-protection]

@@ -4,3 +4,4 @@ kind: Rly
 programs: [rly, cosmos-relayer]
 port: 5184
 metricsPath: /relayer/metrics
+killIsSafe: "relayer/processor/path_processor.go: Run flushes the waiting packets at its start"

@@ -14,3 +14,4 @@ fetchSettings: [initial-state]
 identityFiles: [generated-node-key.dat, local-enr-seqno.dat]
 signingFolders: [slashprotection]
 prunedValues: {data-storage-mode: [minimal, prune]}
+# No killIsSafe: a kill leaves the locks of its key stores, which block the next start (KeystoreLocker.java).

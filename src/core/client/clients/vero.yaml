@@ -5,4 +5,4 @@ programs: [vero]
 port: 8000
 chain: mainnet
 signs: Always
-remark: "Mainstay knows none of its metrics, so only a hang is noticed: name some of its keys in `validators` of its source"
+killIsSafe: "src/providers/duty_cache.py: it stores only a cache, and its signer has the slashing protection"

@@ -5,4 +5,4 @@ programs: [vouch]
 port: 8081
 chain: mainnet
 signs: Always
-remark: "Mainstay knows none of its metrics, so only a hang is noticed: name some of its keys in `validators` of its source"
+killIsSafe: "services/attester/standard/service.go (64d4db5): it stores nothing, and Dirk has the slashing protection"

@@ -7,3 +7,4 @@ chain: mainnet
 portSettings: [http-listen-port]
 signs: Always
 hasNoData: true
+killIsSafe: "DbSlashingProtection.java: the record is committed before the signature is returned"

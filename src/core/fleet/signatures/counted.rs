@@ -18,6 +18,11 @@ const NO_COUNTER: MissingWork = MissingWork::new(
     "it has duties, and the counter of its signatures is not on its page of metrics",
 );
 
+const IDLE_QUORUM: MissingWork = MissingWork::new(
+    Cause::Partner,
+    "no member of its quorum has signed, although the chain moves: no node may ask them",
+);
+
 #[derive(Debug, Default)]
 pub(in crate::fleet) struct CountedKey {
     pub(super) counters: Counters,
@@ -86,6 +91,23 @@ impl Fleet {
             .max()
             .unwrap_or(true);
 
+        // Only the members that a node asks know of a signature, so all have to be heard.
+        let age = |other: &TargetEntry| {
+            let known = || {
+                signatures.find_counted(other).filter(|of| of.has_answered && of.is_fresh(now))?.quorum.as_deref()
+            };
+            if other.pod.uid == key.uid { poll.reported.quorum.as_deref() } else { known() }?.signature_age
+        };
+        let are_all_here =
+            entry.policy.limits.quorum.is_none_or(|quorum| usize::from(quorum.members) <= entry.targets.len());
+        let is_quorum_idle = !work.signature_age.is_empty()
+            && are_all_here
+            && entry.targets.values().map(|other| age(other)).min().flatten().is_some_and(|age| {
+                let pause = work.longest_pause(block_time).max(3 * block_time);
+                let risen_at = network.chain.head().map(|head| head.risen_at);
+                risen_at.is_some_and(|at| age > 2 * pause + now.since(at) && now.since(at) <= pause)
+            });
+
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= super::KEPT);
         let record = signatures.keys.entry(slot.into_owned()).or_default();
         let (counted, longest_pause) = (record.counted.get_or_insert_default(), work.longest_pause(block_time));
@@ -116,7 +138,7 @@ impl Fleet {
         counted.quorum.clone_from(&poll.reported.quorum);
         (record.is_unstaked, record.unsigned_for) = (pause.is_none(), pause.unwrap_or(0));
         record.miss = misses.then(|| missed_for(LONGEST_BLOCK, now));
-        record.doubt = is_absent.then_some(NO_COUNTER);
+        record.doubt = is_absent.then_some(NO_COUNTER).or(is_quorum_idle.then_some(IDLE_QUORUM));
         record.last_signed_at = counted.counters.find_last_rise().unwrap_or_default();
         record.signed_at = counted.signs.then_some(record.last_signed_at);
         signatures.newest = Some(NewestCommit {

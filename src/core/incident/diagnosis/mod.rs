@@ -97,6 +97,7 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     let found = pod::lost_machine(case)
         .or_else(|| pod::known_exit(case).filter(|exit| exit.cause != Cause::Unknown))
         .or_else(|| pod::logged_line(case, true).filter(|logged| logged.cause != Cause::Unknown))
+        .or_else(|| pod::killed_by_probe(case))
         .or_else(|| pod::known_exit(case))
         .or_else(|| pod::logged_line(case, true))
         .or_else(|| signals::lasting_fault(case))

@@ -28,6 +28,19 @@ pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
     Some(Diagnosis::new(Cause::MachineLost, format!("its Kubernetes node {} {how}", case.target.node)))
 }
 
+/// Each kill begins the start again, so it never ends. Kubernetes names the probe only in events, which Mainstay does not read.
+pub(super) fn killed_by_probe(case: &Case<'_>) -> Option<Diagnosis> {
+    let pod = &case.symptoms.pod;
+    case.symptoms.verdict.repeated_crashes.filter(|_| has_not_recovered_from_exit(case))?;
+    let (kind, allowed) = case.policy.node_container(pod)?.find_impatient_probe(pod)?;
+    let evidence = format!(
+        "its {kind} probe ends it again and again before it has started: the probe allows about {} s",
+        allowed.as_secs()
+    );
+    let advice = "give its container a startupProbe that allows the whole start, or remove the probe";
+    Some(Diagnosis { is_guess: true, ..Diagnosis::new(Cause::Configuration, evidence).with_advice(advice) })
+}
+
 pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
     let pod = &case.symptoms.pod;
     let exit = pod

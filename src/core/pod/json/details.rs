@@ -36,11 +36,11 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     let pulls = spec.ephemeral_containers.iter().filter(|container| container.name.starts_with(PULL_CONTAINER));
     // A collected list has room for four, and most pods have one or two.
     let mut containers = Vec::with_capacity(running().count());
-    containers.extend(running().map(|container| view(container, status)));
+    containers.extend(running().map(|container| view(container, pod)));
     let inits = spec.init_containers.iter().filter(|_| status.phase == "Pending");
     PodDetails {
         containers,
-        failing_init: inits.map(|init| view(init, status)).find(|init| init.failed_at.is_some()).map(Box::new),
+        failing_init: inits.map(|init| view(init, pod)).find(|init| init.failed_at.is_some()).map(Box::new),
         claims: spec.volumes.iter().filter_map(claim).collect(),
         shows_keys: spec.setup.signing.is_some()
             || report.as_ref().is_some_and(|report| report.signs.is_some())
@@ -71,7 +71,12 @@ fn pull_state(container: &raw::Container, status: &raw::Status) -> PullState {
     }
 }
 
-fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
+fn view(container: &raw::Container, raw::Pod { spec, status, .. }: &raw::Pod) -> ContainerView {
+    let is_lasting =
+        |of: &&raw::Volume| of.persistent_volume_claim.is_some() || of.host_path.is_some() || of.shared.is_some();
+    let writes_to = |volume: &raw::Volume| {
+        container.volume_mounts.iter().any(|mount| mount.name == volume.name && !mount.read_only)
+    };
     let own = status.containers().find(|of| of.name == container.name);
     let time = |at: jiff::Timestamp| Server(at.as_millisecond());
     let end = own.and_then(|of| of.state.terminated.as_ref().or(of.last_state.terminated.as_ref()));
@@ -95,6 +100,13 @@ fn view(container: &raw::Container, status: &raw::Status) -> ContainerView {
             own.restart_count.saturating_add((own.state.running.is_none() && end.is_some()).into())
         }),
         exit_code: failure.map(|end| end.exit_code),
+        run_before_signal: end
+            .filter(|end| matches!(end.exit_code, 0 | 137 | 143) && end.reason != "OOMKilled")
+            .and_then(|end| end.finished_at?.duration_since(end.started_at?).try_into().ok()),
+        liveness_probe: container.liveness_probe.clone(),
+        startup_probe: container.startup_probe.clone(),
+        has_stop_hook: container.lifecycle.pre_stop.is_some(),
+        stores_data: spec.volumes.iter().filter(is_lasting).any(writes_to),
         was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
     }
 }

@@ -9,7 +9,10 @@ use serde::{
     de::{DeserializeOwned, Error, IgnoredAny},
 };
 
-use crate::{client::PodSetup, pod::Owner};
+use crate::{
+    client::PodSetup,
+    pod::{Owner, probe::KubeletProbe},
+};
 
 #[derive(Deserialize)]
 pub(super) struct Pod {
@@ -146,6 +149,16 @@ pub(super) struct Container {
     pub volume_mounts: Vec<Mount>,
     #[serde(deserialize_with = "or_default")]
     pub resources: Resources,
+    pub liveness_probe: Option<Box<KubeletProbe>>,
+    pub startup_probe: Option<Box<KubeletProbe>>,
+    #[serde(deserialize_with = "or_default")]
+    pub lifecycle: Lifecycle,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct Lifecycle {
+    pub pre_stop: Option<IgnoredAny>,
 }
 
 #[derive(Default, Deserialize)]

@@ -21,6 +21,10 @@ pub enum LabelValue {
 }
 
 impl MetricQuery {
+    pub const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     pub fn parse(mut text: &str) -> Option<Self> {
         let (rest, mut terms) = (&mut text, Vec::new());
         loop {

@@ -23,6 +23,8 @@ pub struct WorkMetrics {
     pub unready: MetricQuery,
     pub has_quorum: bool,
     pub threshold: MetricQuery,
+    #[serde(default, skip_serializing_if = "MetricQuery::is_empty")]
+    pub signature_age: MetricQuery,
     pub members: Vec<MetricQuery>,
     pub member_label: String,
     pub own_label: String,
@@ -79,6 +81,7 @@ impl WorkMetrics {
             unready: parse("unready", written.unready.as_ref())?,
             has_quorum: written.quorum.is_some(),
             threshold: parse("quorum.threshold", quorum.threshold.as_ref())?,
+            signature_age: parse("quorum.signatureAge", quorum.signature_age.as_ref())?,
             members: quorum
                 .members
                 .iter()

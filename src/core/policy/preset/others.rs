@@ -121,6 +121,10 @@ pub(super) fn oracle(family: Family) -> Preset {
                 "tenderduty and PANIC call a node down after 3 min",
             ),
             (
+                rule("behind", Signal::RelayLag, Condition::Above(60 * ONE), 3 * MINUTE),
+                "it lacks the blocks of a minute; Chainlink turns to its next RPC node after 3 min without a head",
+            ),
+            (
                 rule("overdue", Signal::FeedOverdue, Condition::Above(ONE * 11 / 10), 5 * MINUTE).clear(ONE),
                 "the feed's own heartbeat plus 10 %",
             ),

@@ -2,7 +2,7 @@
 //! (`ethereum_*`, `nethermind_*`), Erigon (`stages/metrics.go`, `txpool`). Consensus: Lighthouse, Prysm, Teku, Nimbus and Lodestar, as
 //! of 2024.
 
-use super::{ATTESTATIONS, Combine, How, Metric, PREVENTED_SIGNINGS, Signal, UNVERIFIED_KEYS};
+use super::{ACTIVE_KEYS, ATTESTATIONS, Combine, How, Metric, PREVENTED_SIGNINGS, Signal, UNVERIFIED_KEYS};
 
 /// Execution clients. geth and Erigon export counters as gauges too, so the declared types mean nothing.
 pub(super) const EXECUTION: &[Metric] = &[
@@ -64,11 +64,14 @@ pub(super) const CONSENSUS: &[Metric] = &[
 
 const TEKU_ATTESTED: &[(&str, &str)] = &[("type", "attestation"), ("result", "success")];
 
+const ACTIVE_ONGOING: &[(&str, &str)] = &[("state", "active_ongoing")];
+
 const fn has_duties(name: &'static str) -> Metric {
     Metric::new(Signal::Signing, name).by(Combine::Max).how(How::IsNot(0))
 }
 
-/// Validator clients (Lighthouse 5.3, Prysm 7.1, Teku 26.8, Nimbus 24.9, Lodestar 1.22), and Web3Signer's own metrics.
+/// Validator clients (Lighthouse 5.3, Prysm 7.1, Teku 26.8, Nimbus 24.9, Lodestar 1.22, Vouch 64d4db5, Vero 1.4.1),
+/// and Web3Signer's own metrics.
 pub(super) const VALIDATOR: &[Metric] = &[
     Metric::new(ATTESTATIONS, "vc_signed_attestations_total").with(&[("status", "success")]),
     Metric::new(ATTESTATIONS, "validator_successful_attestations"),
@@ -76,11 +79,21 @@ pub(super) const VALIDATOR: &[Metric] = &[
     Metric::new(ATTESTATIONS, "validator_duties_performed").with(TEKU_ATTESTED),
     Metric::new(ATTESTATIONS, "beacon_attestations_sent_total"),
     Metric::new(ATTESTATIONS, "vc_published_attestations_total"),
+    Metric::new(ATTESTATIONS, "vouch_attestation_process_requests_total").with(&[("result", "succeeded")]),
     // Lighthouse leaves out the keys that wait for doppelgangers, and Teku reads the statuses only after that wait.
     has_duties("vc_beacon_attester_count").with(&[("task", "current_epoch")]),
     has_duties("validator_statuses").how(How::Is(3)),
     has_duties("validator_local_validator_counts").with(&[("status", "active_ongoing")]),
     has_duties("vc_attester_duties_count"),
+    has_duties("vouch_accountmanager_accounts_total").with(ACTIVE_ONGOING),
+    has_duties("validator_status").with(&[("status", "active")]),
+    Metric::new(ACTIVE_KEYS, "vc_beacon_attester_count").with(&[("task", "current_epoch")]),
+    Metric::new(ACTIVE_KEYS, "validator_statuses").how(How::Is(3)),
+    Metric::new(ACTIVE_KEYS, "validator_local_validator_counts").with(&[("status", "active_ongoing")]),
+    // Lodestar counts the duties of up to four epochs.
+    Metric::new(ACTIVE_KEYS, "vc_attester_duties_count").how(How::DividedBy(4)),
+    Metric::new(ACTIVE_KEYS, "vouch_accountmanager_accounts_total").with(ACTIVE_ONGOING),
+    Metric::new(ACTIVE_KEYS, "validator_status").with(&[("status", "active")]),
     Metric::new(UNVERIFIED_KEYS, "vc_doppelganger_validator_status_count").with(&[("status", "Unverified")]),
     Metric::new(Signal::BeaconNodes, "vc_beacon_nodes_synced_count"),
     Metric::new(Signal::BeaconNodes, "validator_client_node_counts").with(&[("status", "good")]),

@@ -30,6 +30,8 @@ pub const SYNC_PROGRESS: Signal = custom("custom/sync_progress");
 
 /// The attestations of an Ethereum validator client since its start.
 pub const ATTESTATIONS: Signal = custom("custom/attestations");
+/// The keys of an Ethereum validator client that have to attest.
+pub const ACTIVE_KEYS: Signal = custom("custom/active_keys");
 /// The signatures that slashing protection has refused since the start of its process.
 pub const PREVENTED_SIGNINGS: Signal = custom("custom/prevented_signings");
 /// The packets or messages that a relayer has delivered since its start.
@@ -81,6 +83,7 @@ pub enum How {
     AsIs,
     /// Divided by ten to this power.
     Decimals(u32),
+    DividedBy(u32),
     /// An amount in the unit that the label `denom` names. Series of an unknown unit are left out.
     Denominated,
     /// 1 if it is this number, else 0. Per series.

@@ -4,6 +4,7 @@ use super::{Combine, How, Metric, Signal};
 
 pub(super) const CHAINLINK: &[Metric] = &[
     Metric::new(Signal::Head, "head_tracker_current_head").by(Combine::Max),
+    Metric::new(Signal::RelayLag, "head_tracker_current_head").by(Combine::Max).how(How::HeightOfChain),
     Metric::new(Signal::WalletBalance, "eth_balance").by(Combine::Min),
     Metric::new(Signal::Mempool, "unconfirmed_transactions"),
 ];

@@ -33,6 +33,7 @@ impl Node<'_> {
             is_sequencing: self.is_sequencer && !crate::drill::pairs::has_own_stall(self),
             has_halted: self.has_stopped(),
             awaits_signer: self.awaits_signer,
+            further_keys: self.further_keys,
             quorum: self.quorum.clone(),
             sources: Arc::clone(&self.sources),
             ..Symptoms::default()

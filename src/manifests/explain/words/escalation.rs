@@ -93,7 +93,16 @@ impl Page {
                 "repeated restarts must not keep a node down",
             );
             if let Some(grace) = policy.escalation.restart.and_then(|restart| restart.grace_if_hung) {
-                self.line(&format!("  a pod that has hung for two minutes gets {} s to end", grace / 1_000), true);
+                self.line(
+                    &format!(
+                        "  a pod that has hung for its wait, or for two minutes, gets {} s to end",
+                        grace / 1_000
+                    ),
+                    true,
+                );
+            } else if policy.is_kill_safe() {
+                let text = format!("  a pod that hangs gets {} s to end", mainstay_core::fleet::SHORT_GRACE);
+                self.from(&text, false, "the source of its client shows that a kill loses nothing");
             }
             let grace = preset(policy, policy.role).least_grace;
             self.origin(

@@ -131,8 +131,7 @@ fn awaits_trial(
     now: Now,
 ) -> bool {
     let (policy, facts) = (&snapshot.policy, &target.facts);
-    let breaches = facts.health.critical();
-    let lost = breaches.map(|finding| now.mono.since(finding.breach_since) + policy.time_unnoticed(finding)).max();
+    let lost = target.last_worked_at.map(|at| now.mono.since(at));
     let has_time = lost.is_some_and(|lost| lost < incident::patience(policy.role) + TRIAL_ENDS_WITHIN);
     let restarts = |name: &String| {
         ctx.stores.remediations.list().iter().any(|entry| {

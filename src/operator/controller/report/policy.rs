@@ -205,6 +205,7 @@ pub async fn policy(
         next.history = Some(history);
         let fleet = ctx.fleet();
         next.signers = fleet.list_signers(&Key::of(policy));
+        next.waits = fleet.list_waits(&Key::of(policy));
         next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
         next.replicas = fleet.list_records(&Key::of(policy));
         next.former_images = fleet.list_former_images(&Key::of(policy), &known.former_images, now);
@@ -247,7 +248,8 @@ pub(super) async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut s
         return;
     }
     let whole = status.clone();
-    (status.outages, status.answered_before, status.learned_ports, status.history) = Default::default();
+    (status.outages, status.answered_before, status.learned_ports, status.history, status.waits) =
+        Default::default();
     (status.incidents, status.paged_incidents) =
         (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
     (status.signers, status.replicas) =

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::limitations::describe_protection;
-use mainstay_resources::policy::Protection;
+use mainstay_core::{limitations::describe_protection, policy::words::duration, signal::text::line};
+use mainstay_resources::policy::{Protection, RestartWait};
 use serde::Serialize;
 
 use super::{Filter, State, names};
@@ -13,6 +13,8 @@ pub struct ProtectedPolicies {
     /// As `namespace/name`.
     pub policies: Vec<String>,
     pub steps: Vec<Protection>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub waits: Vec<RestartWait>,
 }
 
 impl ProtectedPolicies {
@@ -25,15 +27,37 @@ impl ProtectedPolicies {
                 continue;
             };
             let key: Vec<_> = steps.iter().map(|step| (step.happens, &step.step, &step.change)).collect();
+            let is_restarted = steps.iter().any(|step| step.step == "restart" && step.happens);
+            let waits = policy.status.as_ref().filter(|_| is_restarted).map_or(&[][..], |status| &status.waits);
             let (namespace, name) = names(&policy.metadata);
             alike
-                .entry(key)
-                .or_insert_with(|| Self { policies: Vec::new(), steps: steps.clone() })
+                .entry((key, waits))
+                .or_insert_with(|| Self { policies: Vec::new(), steps: steps.clone(), waits: waits.into() })
                 .policies
                 .push(format!("{namespace}/{name}"));
         }
         alike.into_values().collect()
     }
+}
+
+/// One sentence for each wait, or for those of one pod.
+pub fn describe_waits(waits: &[RestartWait], pod: Option<&str>) -> Vec<String> {
+    let names_it = |wait: &RestartWait| wait.pods.iter().any(|of| Some(of.as_str()) == pod);
+    let applies = |wait: &&RestartWait| {
+        let is_named_elsewhere = || waits.iter().any(|other| other.failure == wait.failure && names_it(other));
+        pod.is_none() || names_it(wait) || (wait.pods.is_empty() && !is_named_elsewhere())
+    };
+    let describe = |wait: &RestartWait| {
+        let failure = if wait.failure == "NoAttestations" { "without an attestation" } else { "of a hang" };
+        let pods = if pod.is_some() || wait.pods.is_empty() {
+            String::new()
+        } else {
+            format!("{}: ", wait.pods.join(", "))
+        };
+        let time = duration(1_000 * u64::from(wait.seconds.unsigned_abs()));
+        line(&format!("{pods}the restart comes after {time} {failure}: {}", wait.reason))
+    };
+    waits.iter().filter(applies).map(describe).collect()
 }
 
 /// One sentence for each change, and one for what needs none.

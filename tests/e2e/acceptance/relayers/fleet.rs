@@ -27,6 +27,8 @@ pub enum Setup {
     OnSecondMachine,
     /// It does not look for missed packets by itself.
     WithoutClearing,
+    /// It has that instead of a policy.
+    OnlyLivenessProbe,
 }
 
 pub struct Fleet {
@@ -85,12 +87,19 @@ impl Fleet {
         let spec = json!({"joins": [other], "needs": needs, "notify": ["test"],
             "remediation": {"clearPackets": {}, "restart": {}, "standby": {"primary": "hermes", "secondary": "standby"}, "page": {}}});
         let policy = scenario.preset_policy("relayer", "Relayer", &json!({"app": "hermes"}), spec);
-        fleet.manifests.extend([deployment("hermes", machine, &dir), standby, policy]);
+        let (mut primary, has_policy) = (deployment("hermes", machine, &dir), setup != Setup::OnlyLivenessProbe);
+        if !has_policy {
+            primary["spec"]["template"]["spec"]["containers"][0]["livenessProbe"] =
+                json!({"httpGet": {"path": "/metrics", "port": "metrics"}});
+        }
+        fleet.manifests.extend([primary, standby].into_iter().chain(has_policy.then_some(policy)));
         let (namespace, manifests) = (scenario.namespace.clone(), fleet.manifests.clone());
         apply_by_force(&namespace, &manifests);
         let sync = Repeated::start(Duration::from_secs(10), move || apply_by_force(&namespace, &manifests));
 
-        scenario.wait_until_healthy("relayer", 1);
+        if has_policy {
+            scenario.wait_until_healthy("relayer", 1);
+        }
         fleet.transfers.send();
         fleet.transfers.assert_each_arrives_once(1);
         scenario.wait_for_warm_up(&fleet.relayer_pod(), 3);

@@ -1,6 +1,6 @@
 //! Hermes is restarted, re-routed and failed over while transfers flow, and all manifests are applied by force again and again.
 
-mod fleet;
+pub mod fleet;
 mod transfers;
 mod wallet;
 

@@ -48,6 +48,10 @@ impl Transfers {
         wait_at_most(&format!("{wanted} transfers"), PRESET_PATIENCE, have_arrived).expect("relayed packets");
     }
 
+    pub fn count_arrivals(&self) -> usize {
+        self.read_balance(DESTINATION)
+    }
+
     pub fn assert_each_arrives_once(&self, sent: usize) {
         let path = format!("/ibc/core/channel/v1/channels/{}/ports/transfer/packet_commitments", self.channel);
         let are_done =

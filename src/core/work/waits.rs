@@ -1,0 +1,172 @@
+//! How long a pod may do no work before it is restarted: as long as the restart would cost. Whatever the pause turns out to be,
+//! that loses at most twice as much as the best choice.
+
+use std::time::Duration;
+
+use mainstay_resources::RestartCost;
+
+use crate::policy::two_epochs;
+
+/// The presets' wait for a pod that does not answer.
+pub const LONGEST_WAIT: Duration = Duration::from_secs(180);
+/// Twice the longest ordinary pause of a process.
+const LOW_COST_WAIT: Duration = Duration::from_secs(20);
+/// The longest ordinary compaction, and the time that the poll at its end needs for an answer.
+const MEDIUM_COST_WAIT: Duration = Duration::from_millis(45_400);
+/// Within this time, a restart by the kubelet shows in the pod's status and in the polls.
+const KUBELET_SEEN_WITHIN: Duration = Duration::from_secs(15);
+/// A client stops attesting while its beacon node compacts its database and catches up.
+const SHORTEST_ATTESTATION_PAUSE: Duration = Duration::from_secs(90);
+/// The same for the events of a relayer.
+pub const SHORTEST_EVENT_PAUSE: Duration = Duration::from_secs(60);
+/// How likely it may be that no key of a sound client has a duty in the time that it is given.
+const CHANCE: f64 = 1e-6;
+
+/// The waits of one pod that are shorter than those of its preset's rules, and that its present failure justifies.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+pub struct ShortWaits {
+    pub hang: Option<Duration>,
+    pub attestations: Option<Duration>,
+    pub events: Option<Duration>,
+}
+
+/// What the restart of one pod costs.
+#[derive(Clone, Copy, Debug)]
+pub struct RestartFacts {
+    pub cost: RestartCost,
+    /// Whether other pods do its work meanwhile.
+    pub has_siblings: bool,
+    pub waits_for_doppelgangers: bool,
+    pub shares_pod_with_node: bool,
+    /// Its last start that was seen, up to its first work.
+    pub start: Duration,
+    /// After a hang, the earliest time at which its liveness probe ends it, and the latest at which it is killed.
+    pub probe: Option<(Duration, Duration)>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Wait {
+    pub time: Duration,
+    pub reason: &'static str,
+}
+
+impl RestartFacts {
+    pub const fn of_cost(cost: RestartCost) -> Self {
+        Self {
+            cost,
+            has_siblings: false,
+            waits_for_doppelgangers: false,
+            shares_pod_with_node: false,
+            start: Duration::ZERO,
+            probe: None,
+        }
+    }
+
+    /// For a pod that accepts connections and does not answer.
+    pub fn find_wait(&self) -> Wait {
+        let (time, reason) = match self.cost {
+            _ if self.has_siblings => (LONGEST_WAIT, "other pods do its work meanwhile"),
+            RestartCost::High => (LONGEST_WAIT, "its start may be slow or costly"),
+            _ if self.waits_for_doppelgangers => {
+                (LONGEST_WAIT, "doppelganger protection makes a start cost epochs")
+            }
+            RestartCost::Low if self.shares_pod_with_node => (LONGEST_WAIT, "a node runs in the same pod"),
+            RestartCost::Low => (LOW_COST_WAIT, "it starts quickly, and has no database of a chain"),
+            RestartCost::Medium => {
+                (MEDIUM_COST_WAIT, "it starts quickly, but its database may pause for a compaction")
+            }
+        };
+        let start = Duration::from_secs(self.start.as_secs().next_multiple_of(10)).min(LONGEST_WAIT);
+        let own = if start > time {
+            Wait { time: start, reason: "its last start took about that long" }
+        } else {
+            Wait { time, reason }
+        };
+        // Two that act at about the same time would restart it twice.
+        match self.probe {
+            Some((earliest, latest))
+                if earliest < own.time + KUBELET_SEEN_WITHIN
+                    && own.time < (latest + KUBELET_SEEN_WITHIN).min(LONGEST_WAIT) =>
+            {
+                Wait {
+                    time: (latest + KUBELET_SEEN_WITHIN).min(LONGEST_WAIT),
+                    reason: "its liveness probe goes first",
+                }
+            }
+            _ => own,
+        }
+    }
+
+    /// For a validator client that answers and does not attest; `None` if it needs the preset's two epochs.
+    ///
+    /// Each key attests once in an epoch, at a slot that is drawn anew. A pause is likeliest around the start of an epoch.
+    pub fn find_attestation_wait(&self, keys: u64, block_time: u64) -> Option<Duration> {
+        let is_cheap =
+            self.cost == RestartCost::Low && !self.waits_for_doppelgangers && !self.shares_pod_with_node;
+        let draws = i32::try_from(keys.saturating_mul(2)).unwrap_or(i32::MAX);
+        let slots = (1..64_u32).find(|slots| (1.0 - f64::from(*slots) / 64.0).powi(draws) <= CHANCE)?;
+        let longest = Duration::from_millis(two_epochs(block_time));
+        let wait = (longest * slots / 64).max(SHORTEST_ATTESTATION_PAUSE).max(self.start);
+        (is_cheap && wait < longest).then_some(wait)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const LOW: RestartFacts = RestartFacts::of_cost(RestartCost::Low);
+    const fn seconds(seconds: u64) -> Duration {
+        Duration::from_secs(seconds)
+    }
+
+    #[test]
+    fn wait_is_as_long_as_the_restart_costs() {
+        let wait = |facts: RestartFacts| facts.find_wait().time.as_secs();
+        assert_eq!(
+            [RestartCost::Low, RestartCost::Medium, RestartCost::High].map(RestartFacts::of_cost).map(wait),
+            [20, 45, 180]
+        );
+        assert_eq!([5, 41, 900].map(|start| wait(RestartFacts { start: seconds(start), ..LOW })), [20, 50, 180]);
+        for costly in [
+            RestartFacts { has_siblings: true, ..LOW },
+            RestartFacts { waits_for_doppelgangers: true, ..LOW },
+            RestartFacts { shares_pod_with_node: true, ..LOW },
+        ] {
+            assert_eq!(wait(costly), 180, "{costly:?}");
+        }
+    }
+
+    #[test]
+    fn short_wait_never_ends_while_a_liveness_probe_may_act() {
+        let mut random = fastrand::Rng::with_seed(1);
+        for _ in 0..1_000 {
+            let earliest = seconds(random.u64(..300));
+            let latest = earliest + seconds(random.u64(..120));
+            let facts = RestartFacts { start: seconds(random.u64(..200)), probe: Some((earliest, latest)), ..LOW };
+            let wait = facts.find_wait().time;
+            let is_apart = wait + KUBELET_SEEN_WITHIN <= earliest || wait >= latest + KUBELET_SEEN_WITHIN;
+            assert!(is_apart || wait == LONGEST_WAIT, "{facts:?}");
+        }
+        let lenient = RestartFacts { probe: Some((seconds(290), seconds(331))), ..LOW };
+        assert_eq!(lenient.find_wait().time, seconds(20));
+    }
+
+    #[test]
+    fn more_keys_shorten_the_wait_for_an_attestation() {
+        let wait = |keys| LOW.find_attestation_wait(keys, 12_000).map(|wait| wait.as_secs());
+        assert_eq!([0, 1, 8, 32, 100, u64::MAX].map(wait), [None, None, Some(456), Some(156), Some(90), Some(90)]);
+        assert_eq!(RestartFacts { start: seconds(800), ..LOW }.find_attestation_wait(100, 12_000), None);
+    }
+
+    #[test]
+    fn sound_client_with_random_duties_never_pauses_for_its_wait_in_a_month() {
+        let mut random = fastrand::Rng::with_seed(1);
+        for keys in [2, 8, 32, 64] {
+            let mut slots: Vec<u64> = (0..6_750 * keys).map(|duty| duty / keys * 32 + random.u64(..32)).collect();
+            slots.sort_unstable();
+            let longest = slots.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap();
+            assert!(Some(seconds(12 * longest)) <= LOW.find_attestation_wait(keys, 12_000), "{keys}: {longest}");
+        }
+    }
+}
