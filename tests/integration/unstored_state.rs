@@ -92,7 +92,7 @@ const STATES: &[State] = &[
         file: "fleet/answers.rs",
         name: "Answers",
         stored: "last saw_start closed_at",
-        derived: "first timed_out_at",
+        derived: "first is_resumed timed_out_at",
         lost: &[(
             "silence hung_since",
             "they name the cause, which the stored outage has; the history has the lost time",

@@ -16,6 +16,8 @@ pub(super) struct Answers {
     pub last: Option<Mono>,
     /// The first of these that this process got.
     pub first: Option<Mono>,
+    /// Whether it has answered an earlier process since its containers started.
+    pub is_resumed: bool,
     /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
     pub saw_start: bool,
     /// Before its first answer: the last poll that got no connection, or an error.
@@ -63,6 +65,7 @@ impl Answers {
         Self {
             last: None,
             first: None,
+            is_resumed: false,
             saw_start: is_new,
             closed_at: None,
             silence: None,
@@ -73,7 +76,7 @@ impl Answers {
 
     /// Continues what an earlier process knew of the same run of its containers.
     pub fn resume(&mut self, last: Option<Mono>, saw_start: bool, of_policy: &mut PolicyAnswers) {
-        (self.last, self.saw_start) = (last, saw_start);
+        (self.last, self.is_resumed, self.saw_start) = (last, last.is_some(), saw_start);
         (of_policy.last, of_policy.ever) = (of_policy.last.max(last), of_policy.ever || last.is_some());
     }
 

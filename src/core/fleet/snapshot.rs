@@ -360,8 +360,16 @@ fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now
     let was_near = || heads.was_near_the_head() == Some(true) || had_recent_block(target, chain);
     let lags =
         health.findings.iter().any(|finding| matches!(finding.signal, Some(Signal::Head | Signal::HeadLag)));
+    // Its stalls have put it behind, and it has gained nothing since.
+    let has_dropped_back = target.has_worked()
+        && matches!(heads.trend(), Progress::Loses { .. })
+        && health
+            .firing()
+            .any(|of| of.signal == Some(Signal::Head) && heads.far_behind_since() > Some(of.breach_since));
     match heads.progress() {
         _ if health.kind != HealthState::Unhealthy => false,
+        _ if has_dropped_back => true,
+
         Progress::Stands { .. } if fires(Signal::Head) || fires(Signal::Reachable) => was_near(),
         _ if !policy.serves_clients() && !has_stopped_answering_and_signing(policy, target, now) => false,
         Progress::Loses { .. } if fires(Signal::Reachable) => true,

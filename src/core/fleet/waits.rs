@@ -23,6 +23,8 @@ use crate::{
 const HANG_IS_PROVEN_AFTER: u64 = 10_000;
 /// The pauses that a pod has survived within this time are added to its wait.
 const PAUSES_COUNT_FOR: Duration = Duration::from_secs(300);
+/// A counter of work rises this long after the node was needed for it: a slot, and a poll.
+const WORK_IS_SEEN_WITHIN: Duration = Duration::from_secs(30);
 /// In the status of a policy.
 const MOST_WAITS: usize = 8;
 const MOST_PODS: usize = 16;
@@ -55,10 +57,10 @@ impl TargetEntry {
     }
 
     /// Whether its present process has been healthy.
-    fn has_worked(&self) -> bool {
+    pub(super) fn has_worked(&self) -> bool {
         self.answers.last.is_some()
             && self.healthy_at > Mono(0)
-            && self.healthy_at >= self.answers.first.unwrap_or_default()
+            && (self.answers.is_resumed || self.healthy_at >= self.answers.first.unwrap_or_default())
     }
 
     /// Whether a rule fires that has a short wait.
@@ -159,8 +161,8 @@ impl Fleet {
             let is_cheap = facts.cost == RestartCost::Low && !facts.shares_pod_with_node;
             // It lacks the work of a failing node as well, and that node is repaired first.
             let is_due = |wait: Duration, age| {
-                target.read(age) < Some(wait.as_secs() / 2)
-                    || !(target.need_fails || self.has_failing_node(policy))
+                let age = Duration::from_secs(target.read(age).unwrap_or(0));
+                age < wait / 2 || !(target.need_fails || self.has_failing_node(policy, now.before(age)))
             };
             ShortWaits {
                 hang: target.find_hang_wait(policy, facts.find_wait().time, now),
@@ -186,8 +188,8 @@ impl Fleet {
         Some(())
     }
 
-    /// Among those that a policy without `needs` may depend on.
-    fn has_failing_node(&self, policy: &Policy) -> bool {
+    /// Among those that its pod may depend on. It does not depend on one that was silent when it last worked.
+    fn has_failing_node(&self, policy: &Policy, worked_at: Mono) -> bool {
         let nodes = self.in_namespace(&policy.id.namespace).map(|(_, entry)| entry).filter(|entry| {
             let other = &entry.policy;
             let is_of_its_chains = other.network == policy.network || policy.joins.contains(&other.network);
@@ -197,8 +199,11 @@ impl Fleet {
                 policy.need_for(other).is_some()
             }
         });
-        let mut states = nodes.flat_map(|entry| entry.targets.values()).map(|node| node.state.health().kind);
-        states.any(|state| matches!(state, HealthState::Suspect | HealthState::Unhealthy))
+        nodes.flat_map(|entry| entry.targets.values()).any(|node| {
+            let silent_since = node.state.work.verdict.of(Loss::Answers).and_then(|fault| fault.fails_since);
+            matches!(node.state.health().kind, HealthState::Suspect | HealthState::Unhealthy)
+                && silent_since.is_none_or(|since| worked_at.time_since(since) < WORK_IS_SEEN_WITHIN)
+        })
     }
 
     /// For the status of a policy. The commonest wait of each kind names no pods.

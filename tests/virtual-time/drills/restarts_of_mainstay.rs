@@ -127,7 +127,7 @@ fn play(role: &str, pods: u8, length: &str, events: &str) -> Report {
 
 #[test]
 fn failures_before_and_after_a_long_downtime_do_not_add_up() {
-    for (role, pods, first) in [("Validator", 1, 58), ("FullNode", 3, 170)] {
+    for (role, pods, first) in [("Validator", 1, 40), ("FullNode", 3, 170)] {
         let events = format!(
             "{{fault: hung, lasts: {first}s}}, {{fault: operatorDown, at: {}s, lasts: 15m}}, \
              {{fault: hung, at: {}s, lasts: 35s}}",
@@ -156,4 +156,26 @@ fn second_halt_after_a_long_downtime_has_its_own_page() {
     let events = "{fault: chainHalt, lasts: 10m}, {fault: operatorDown, at: 5m, lasts: 16m}, {fault: chainHalt, at: 20m, lasts: 20m}";
     let report = play("FullNode", 3, "45m", events);
     assert!(report.pages.len() == 2, "{report:#?}");
+}
+
+#[test]
+fn relayer_without_events_keeps_its_short_wait() {
+    let report = play(
+        "Relayer",
+        1,
+        "8m",
+        "{fault: stalled, endedBy: [restart]}, {fault: operatorDown, at: 50s, lasts: 5s}",
+    );
+    assert!(report.times.restart.is_some_and(|at| at <= 140), "{report:#?}");
+}
+
+#[test]
+fn node_that_falls_behind_in_stalls_has_no_sync_to_lose() {
+    for at in [170, 190] {
+        let report = run(&format!(
+            "network: {{family: EthereumConsensus, references: 2}}, expect: repair, for: 10m, workloads: [{{name: nodes, pods: 1}}], \
+             events: [{{fault: {{lagging: {{speed: 30}}}}, endedBy: [restart]}}, {{fault: operatorDown, at: {at}s, lasts: 5s}}]"
+        ));
+        assert!(report.times.restart.is_some_and(|at| at <= 300), "{report:#?}");
+    }
 }
