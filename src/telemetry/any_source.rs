@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use mainstay_core::{
+    client::Software,
     policy::{self, Reference, SourceKind},
-    signal::{Mono, Poll, Signal, Timeout, Unknown},
+    signal::{Mono, Poll, Signal, Timeout, Unknown, Value},
 };
 use mainstay_net::{
     Client, Clock,
@@ -65,6 +66,8 @@ pub struct Scheduled {
     syncing: SyncingClaim,
     /// Its usual and its patient timeout, if it has one.
     timeouts: Option<(Duration, Duration)>,
+    /// Whether a patient poll only shows that it is slow, and does not hang.
+    fails_when_late: bool,
 }
 
 impl Scheduled {
@@ -73,13 +76,18 @@ impl Scheduled {
     pub fn with_timeouts_of(self, source: &policy::Source) -> Self {
         let timeouts =
             source.patient_timeout().map(|patient| [source.timeout, patient].map(Duration::from_millis).into());
-        Self { timeouts, ..self }
+        Self { timeouts, fails_when_late: source.kind.software() == Some(Software::Web3Signer), ..self }
     }
 
-    fn adapt_timeout(&mut self, poll: &Poll) {
+    fn adapt_timeout(&mut self, poll: &mut Poll) {
         let Some((usual, patient)) = self.timeouts else { return };
-        let is_slow =
-            poll.timeout != Some(Timeout::Connection) && poll.observed_at.time_since(poll.asked_at) >= usual / 2;
+        let took = poll.observed_at.time_since(poll.asked_at);
+        let is_slow = poll.timeout != Some(Timeout::Connection) && took >= usual / 2;
+        if self.fails_when_late && took > usual {
+            for (_, value) in poll.values.iter_mut().filter(|(signal, _)| *signal == Signal::Reachable) {
+                *value = Ok(Value::Whole(0));
+            }
+        }
         let timeout = if is_slow { patient } else { usual };
         match &mut self.source {
             AnySource::Scrape(source) => source.timeout = timeout,
@@ -102,6 +110,7 @@ impl AnySource {
             schedule: Schedule::new(demand),
             syncing: SyncingClaim::default(),
             timeouts: None,
+            fails_when_late: false,
         }
     }
 
@@ -263,7 +272,7 @@ impl Source for Scheduled {
         if !matches!(self.source, AnySource::Consensus(_)) {
             self.syncing.correct(&mut poll);
         }
-        self.adapt_timeout(&poll);
+        self.adapt_timeout(&mut poll);
         poll
     }
 }

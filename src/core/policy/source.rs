@@ -298,13 +298,12 @@ impl Source {
         (3 * self.every).max(self.every + self.timeout).max(scraped)
     }
 
-    /// The timeout after one that has run out, if that is the preset's. These clients do their work however slowly they
-    /// report it, and a throttled CPU or a large page must not look like a hang.
+    /// The timeout after one that has run out, if that is the preset's. These clients are restarted soon after a
+    /// hang, so a throttled CPU or a large page must not look like one.
     pub fn patient_timeout(&self) -> Option<u64> {
-        let only_reports =
-            self.kind.software().is_some_and(|of| !of.is_node() && of != crate::client::Software::Web3Signer);
+        let has_short_wait = self.kind.software().is_some_and(|of| !of.is_node());
         Some((2 * self.every).min(10_000))
-            .filter(|patient| only_reports && self.timeout == 2_000 && *patient > self.timeout)
+            .filter(|patient| has_short_wait && self.timeout == 2_000 && *patient > self.timeout)
     }
 }
 

@@ -146,3 +146,28 @@ fn halt_does_not_hide_the_wrong_state_of_a_validator() {
     let report = run_on(VALIDATOR, "", events);
     assert!(!report.failed && report.restarts == 0, "{report:#?}");
 }
+
+#[test]
+fn slow_signer_is_not_taken_for_a_hung_one() {
+    let slow = |length| format!("events: [{{fault: {{slow: {{latency: 4s}}}}, {length}}}], expect: wait, for: 6m");
+    assert_eq!(run(&describe(WEB3SIGNER, "", &slow("lasts: 40s"))).restarts, 0);
+    assert_restarted_within(&run(&describe(WEB3SIGNER, "", &slow("endedBy: [restart]"))), 180..200);
+}
+
+#[test]
+fn slow_api_server_only_delays_a_restart() {
+    let events = "events: [{fault: {apiSlow: {latency: 2s}}}, {fault: hung, at: 30s, endedBy: [restart]}], expect: repair, for: 6m";
+    for subject in [VALIDATOR, HERMES] {
+        assert_restarted_within(&run(&describe(subject, "", events)), 20..130);
+    }
+}
+
+#[test]
+fn spare_node_that_is_down_does_not_excuse_a_client_that_has_worked_without_it() {
+    let report = run(
+        "network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [Unknown], for: 8m, \
+         workloads: [{name: client, role: Validator, client: lighthouse, keys: 100, uses: nodes}, {name: nodes, pods: 3}], \
+         events: [{fault: crashLoop, targets: [nodes-1]}, {fault: stalled, targets: [client], at: 2m, endedBy: [restart]}]",
+    );
+    assert_restarted_within(&report, 200..300);
+}

@@ -158,7 +158,7 @@ fn signatures(family: Family, block_time: Option<u64>) -> Vec<(Rule, &'static st
         let hold = UNSIGNED_FOR.max(3 * block_time.unwrap_or(0));
         rules.push((
             rule("unsigned", Signal::LastSignedAge, Condition::Above(15 * ONE), hold),
-            "only blocks that it missed alone count; a compaction may take a minute",
+            "only blocks that it missed alone count; a compaction may take 45 s",
         ));
     }
     if family == Family::EthereumConsensus {
