@@ -273,6 +273,13 @@ spec:
                       type: object
                     maxItems: 6
                     type: array
+                  restartCost:
+                    description: What a restart costs.
+                    enum:
+                    - Low
+                    - Medium
+                    - High
+                    type: string
                   starting:
                     description: Parts of the errors that it answers with while it starts, as `mainstay probe` prints them. Such a node is not restarted.
                     items:
@@ -340,6 +347,10 @@ spec:
                           ownLabel:
                             description: The one that names the member which is asked.
                             maxLength: 63
+                            type: string
+                          signatureAge:
+                            description: The seconds since the whole quorum last signed. It is enough if one member knows that.
+                            maxLength: 400
                             type: string
                           threshold:
                             description: The number of members that a signature needs.

@@ -188,13 +188,13 @@ fn nodes_that_share_a_key_are_in_doubt_and_not_at_fault_while_no_commit_has_it()
                 answer(&values, Reported { address: Some("A".into()), ..Reported::default() })
             });
             let voted = (0..50).map(|other| other.to_string()).chain(signs.then(|| "A".into())).collect();
-            let votes = Votes {
+            let commit = Votes {
                 height: watch.now.0 / 5_000,
                 time: watch.now.0.cast_signed(),
                 voted,
                 absent: (!signs).into(),
             };
-            watch.fleet.file_commit(&key(), &votes, watch.now);
+            watch.fleet.file_commit(&key(), &commit, watch.now);
         }
         assert_eq!(watch.list_states(), [state; 2]);
     }

@@ -98,10 +98,10 @@ impl RelayLags {
 impl ChainLag {
     /// Whether the network has made several blocks, for longer than a pause, since its position last changed.
     fn gets_no_blocks(&mut self, position: Position, head: u64, now: Mono) -> bool {
-        let (_, had) =
+        let (_, reached) =
             *self.position.insert(self.position.filter(|(last, _)| *last == position).unwrap_or((position, head)));
-        self.lacks_blocks_since = (head > had).then(|| self.lacks_blocks_since.unwrap_or(now));
-        head.saturating_sub(had) >= 3 && self.lacks_blocks_since.is_some_and(|since| now.since(since) >= PAUSE)
+        self.lacks_blocks_since = (head > reached).then(|| self.lacks_blocks_since.unwrap_or(now));
+        head.saturating_sub(reached) >= 3 && self.lacks_blocks_since.is_some_and(|since| now.since(since) >= PAUSE)
     }
 
     /// In milliseconds. It does not grow while the chain stands.

@@ -19,8 +19,10 @@ const KUBELET_SEEN_WITHIN: Duration = Duration::from_secs(15);
 const SHORTEST_ATTESTATION_PAUSE: Duration = Duration::from_secs(90);
 /// The same for the events of a relayer.
 pub const SHORTEST_EVENT_PAUSE: Duration = Duration::from_secs(60);
+/// Chances are fractions of this.
+const CERTAIN: u64 = 1_000_000_000_000;
 /// How likely it may be that no key of a sound client has a duty in the time that it is given.
-const CHANCE: f64 = 1e-6;
+const CHANCE: u64 = CERTAIN / 1_000_000;
 
 /// The waits of one pod that are shorter than those of its preset's rules, and that its present failure justifies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -103,8 +105,14 @@ impl RestartFacts {
     pub fn find_attestation_wait(&self, keys: u64, block_time: u64) -> Option<Duration> {
         let is_cheap =
             self.cost == RestartCost::Low && !self.waits_for_doppelgangers && !self.shares_pod_with_node;
-        let draws = i32::try_from(keys.saturating_mul(2)).unwrap_or(i32::MAX);
-        let slots = (1..64_u32).find(|slots| (1.0 - f64::from(*slots) / 64.0).powi(draws) <= CHANCE)?;
+        let is_unlikely = |slots: &u32| {
+            let mut chance = CERTAIN;
+            (0..keys.saturating_mul(2)).any(|_| {
+                chance = chance * u64::from(64 - slots) / 64;
+                chance <= CHANCE
+            })
+        };
+        let slots = (1..64).find(is_unlikely)?;
         let longest = Duration::from_millis(two_epochs(block_time));
         let wait = (longest * slots / 64).max(SHORTEST_ATTESTATION_PAUSE).max(self.start);
         (is_cheap && wait < longest).then_some(wait)

@@ -79,7 +79,7 @@ impl Page {
         let _ = writeln!(self.0, "  Sinks for notices and alerts: {sinks}.");
         let _ = writeln!(
             self.0,
-            "\nPreset: {:?}, {role}. Each line below ends with the origin of its value.",
+            "  Preset: {:?}, {role}. Each line below ends with the origin of its value.",
             policy.family
         );
     }
@@ -160,12 +160,8 @@ impl Page {
             "a relayer that gets none of a chain's blocks: after 10 of them and 60 s (Hyperlane: 3 min)".into(),
             "its node may pause for a compaction",
         );
-        let waits: Vec<_> = [hang, attestations, events].into_iter().filter(|(applies, ..)| *applies).collect();
-        if !waits.is_empty() {
-            self.title("Sooner than by these rules, because a restart costs little (`mainstay status` has the wait of each pod)");
-        }
-        for (_, text, why) in waits {
-            self.from(&text, false, why);
+        for (_, text, why) in [hang, attestations, events].into_iter().filter(|(applies, ..)| *applies) {
+            self.from(&format!("sooner for {text}"), false, why);
         }
     }
 

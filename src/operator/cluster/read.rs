@@ -65,11 +65,11 @@ pub async fn read_live(
     let surroundings = async {
         match &found {
             Some(_) if also.only_pod => Ok((WorkloadFacts::Settled, NodeFacts::Ready)),
-            Some(pod) => try_join(read_workload(actuator, pod), read_node(actuator, pod)).await,
+            Some(pod) => Box::pin(try_join(read_workload(actuator, pod), read_node(actuator, pod))).await,
             None => Ok((WorkloadFacts::Settled, NodeFacts::Unfit("the pod does not exist".into()))),
         }
     };
-    let ((workload, node), stop) = try_join(surroundings, read_stop(actuator, stop)).await?;
+    let ((workload, node), stop) = Box::pin(try_join(surroundings, read_stop(actuator, stop))).await?;
     let pod = match found {
         Some(pod) => {
             let mut facts = facts(&pod, now, protected(&pod));

@@ -231,6 +231,13 @@ spec:
                       type: object
                     maxItems: 6
                     type: array
+                  restartCost:
+                    description: What a restart costs.
+                    enum:
+                    - Low
+                    - Medium
+                    - High
+                    type: string
                   starting:
                     description: Parts of the errors that it answers with while it starts, as `mainstay probe` prints them. Such a node is not restarted.
                     items:
@@ -298,6 +305,10 @@ spec:
                           ownLabel:
                             description: The one that names the member which is asked.
                             maxLength: 63
+                            type: string
+                          signatureAge:
+                            description: The seconds since the whole quorum last signed. It is enough if one member knows that.
+                            maxLength: 400
                             type: string
                           threshold:
                             description: The number of members that a signature needs.
@@ -1057,8 +1068,8 @@ spec:
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                       graceIfHung:
                         description: |-
-                          A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for two minutes. Any
-                          other pod keeps its own, and so does a member of a failover group. Default: none.
+                          A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for its wait, or for two
+                          minutes. Any other pod keeps its own, and so does a member of a failover group. Default: 5s where a kill loses nothing.
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:
@@ -2537,6 +2548,10 @@ spec:
                               description: Since when it has been watched.
                               format: int64
                               type: integer
+                            startTook:
+                              description: The seconds from its start to its first work, if they make its wait longer.
+                              format: int64
+                              type: integer
                             uid:
                               default: ''
                               description: Its uid.
@@ -2899,6 +2914,32 @@ spec:
                   required:
                   - pod
                   - verdict
+                  type: object
+                type: array
+              waits:
+                description: How long its pods may do no work before they are restarted, and why; at most 8 entries for each kind of failure.
+                items:
+                  description: The time for which some pods may fail in one way before they are restarted.
+                  properties:
+                    failure:
+                      description: '`Hang` or `NoAttestations`.'
+                      type: string
+                    pods:
+                      description: At most 16. Without any, it is about all pods that no other entry names.
+                      items:
+                        type: string
+                      type: array
+                    reason:
+                      description: Why it is that long.
+                      type: string
+                    seconds:
+                      description: The wait.
+                      format: int32
+                      type: integer
+                  required:
+                  - failure
+                  - reason
+                  - seconds
                   type: object
                 type: array
             type: object

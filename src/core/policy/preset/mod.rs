@@ -183,8 +183,9 @@ mod tests {
             for (rule, _) in critical {
                 let offered = preset.sources.iter().any(|source| source.kind.signals().contains(&rule.signal));
                 let derived = rule.signal.is_derived() || rule.name == "preset/unsigned";
-                // The policy has to add the source of a feed or a validator client, and every source of a preset that has none.
+                // The policy has to add the source of a feed, an oracle or a validator client, and every source of a preset that has none.
                 let later = ["preset/overdue", "preset/disconnected"].contains(&rule.name.as_str())
+                    || (role, rule.signal) == (Role::Oracle, crate::signal::Signal::RelayLag)
                     || preset.sources.is_empty();
                 assert!(offered || derived || later, "{family:?} {role:?}: {}", rule.name);
             }

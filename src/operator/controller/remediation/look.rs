@@ -29,9 +29,11 @@ impl RunningRemediation<'_> {
             .then(|| ctx.known.live_checks.take_passed(&spec.target.uid, self.order.step, ctx.clock.mono()))
             .flatten();
         let was_checked = proposed.is_some();
-        let (record, live) = match proposed {
-            Some(live) => (ctx.read_recent_ledger(&spec.network).await, Ok(live)),
-            None => tokio::join!(ledgers::get(&ctx.clients.actuator, &spec.network), self.read_live()),
+        let (record, live) = if let Some(live) = proposed {
+            (ctx.read_recent_ledger(&spec.network).await, Ok(live))
+        } else {
+            Box::pin(futures::future::join(ledgers::get(&ctx.clients.actuator, &spec.network), self.read_live()))
+                .await
         };
         let record = record.map_err(|error| error.to_string())?;
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {

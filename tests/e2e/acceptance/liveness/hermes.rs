@@ -45,7 +45,7 @@ fn hung_hermes_relays_again_no_later_than_its_twin() {
 #[ignore = "needs `make bench NAME=liveness`"]
 fn hermes_without_events_is_repaired_and_its_twin_is_not() {
     let cut = |fleet: &Fleet, pod: &str| {
-        block_to(&fleet.scenario.namespace, pod, "26657", true).expect("a packet filter")
+        block_to(&fleet.scenario.namespace, pod, "26657", true).expect("a packet filter");
     };
     let [own, twin] = run_together(|side| measure("probe-deaf", SIDES[side], cut));
     println!("a Hermes without events: Mainstay {own:?} ms, the probe {twin:?}");

@@ -84,7 +84,9 @@ fn hung_client_attests_again_no_later_than_its_twin_and_a_slow_start_is_left_alo
     let rounds = [0, 1, 2].map(|round| {
         let names = [format!("own-{round}"), format!("twin-{round}")];
         scenario.apply(vec![describe(&names[0], 0), describe(&names[1], 1), describe_policy(scenario, &names[0])]);
-        names.iter().for_each(|name| wait_for_attestation(scenario, name, 240));
+        for name in &names {
+            wait_for_attestation(scenario, name, 240);
+        }
         scenario.wait_until_healthy(&names[0], 1);
         let times = run_together(|side| measure_hang(scenario, &names[side]));
         scenario.wait_for_success(&format!("{}-0", names[0]), "restart");
