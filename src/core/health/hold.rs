@@ -42,7 +42,7 @@ pub(super) struct Hold {
     /// Whether it never fires, because the judge decides that.
     pub only_measures: bool,
     /// Since when, and for how many milliseconds, an earlier process saw the breach. The next reading continues or ends it.
-    pub resumed: Option<(Mono, u64)>,
+    pub resumed: Option<Box<(Mono, u64)>>,
 }
 
 /// The last known samples, one bit each, newest lowest; set if the sample breached.
@@ -74,7 +74,7 @@ impl Hold {
     /// Since when it has been breached, and for how many milliseconds of that time this was seen.
     pub fn find_breach(&self, now: Mono) -> Option<(Mono, u64)> {
         match self.phase {
-            Phase::Calm => self.resumed,
+            Phase::Calm => self.resumed.as_deref().copied(),
             Phase::Breaching { since, frozen } => Some((since, now.since(since).saturating_sub(frozen))),
             Phase::Firing { since } => (self.rule_match != RuleMatch::Clear).then_some((since, now.since(since))),
         }
@@ -109,7 +109,8 @@ impl Hold {
         if reading == RuleMatch::Breach && self.rule_match != RuleMatch::Breach {
             self.run_since = began;
         }
-        if let Some((since, lasted)) = self.resumed.take_if(|_| reading != RuleMatch::Unknown)
+        if let Some((since, lasted)) =
+            self.resumed.take_if(|_| reading != RuleMatch::Unknown).map(|resumed| *resumed)
             && reading == RuleMatch::Breach
         {
             self.turn(reading, now);

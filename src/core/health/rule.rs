@@ -60,14 +60,17 @@ pub(super) struct RuleState {
     /// For `stalled`: the position of the head. Boxed, because the other rules of each target have none.
     mark: Option<Box<Mark>>,
     /// For `forecast`.
-    pub arrival: Option<Arrival>,
+    pub arrival: Option<Box<Arrival>>,
     hold: Hold,
     serving: Serving,
     /// The evidence message, with the numbers of the newest sample that breached the rule.
-    evidence: String,
+    evidence: Box<str>,
     /// When the newest sample behind the breach was observed.
     evidence_at: Mono,
 }
+
+// Each target has about ten, so what is rarely set is boxed.
+const _: () = assert!(size_of::<RuleState>() <= 224);
 
 impl RuleState {
     pub fn new(rule: &Rule, serving: Serving, now: Mono) -> Self {
@@ -80,7 +83,7 @@ impl RuleState {
             arrival: None,
             hold: Hold::new(now),
             serving,
-            evidence: String::new(),
+            evidence: Box::default(),
             evidence_at: now,
         };
         state.advance(None, now);
@@ -143,7 +146,7 @@ impl RuleState {
         if let (Trigger::For(hold), false) = (self.rule.trigger, self.is_judged()) {
             let confirmed_after =
                 if self.rule.severity == Severity::Warning { Duration::ZERO } else { CONFIRMED_AFTER };
-            self.hold.resumed = Some((since, lasted.min(Mono(hold).before(confirmed_after).0)));
+            self.hold.resumed = Some(Box::new((since, lasted.min(Mono(hold).before(confirmed_after).0))));
         }
     }
 
@@ -205,7 +208,7 @@ impl RuleState {
             Condition::Diverged => AgingSample::of_blocks(self.rule.signal, seen, view)
                 .map(|sample| self.keep_difference(sample, seen)),
             Condition::Forecast(_) => AgingSample::of(self.rule.signal, seen, view).map(|sample| AgingSample {
-                shows: sample.shows.map(|_| AgingValue::Forecast(self.arrival)),
+                shows: sample.shows.map(|_| AgingValue::Forecast(self.arrival.as_deref().copied())),
                 ..sample
             }),
             Condition::Above(_) if self.serving.waits_for_sync && is_syncing(seen) => {
@@ -270,10 +273,10 @@ impl RuleState {
         }
         match self.hold.phase() {
             Phase::Calm if self.is_judged() => {}
-            Phase::Calm => self.evidence.clear(),
+            Phase::Calm => self.evidence = Box::default(),
             Phase::Breaching { .. } | Phase::Firing { .. } => {
                 if has_advanced || (is_new && matches!(reading, RuleMatch::Breach | RuleMatch::Between)) {
-                    self.evidence = self.sentence(now);
+                    self.evidence = self.sentence(now).into();
                 }
             }
         }
@@ -300,7 +303,7 @@ impl RuleState {
             intermittent: false,
             breach_since,
             observed_at: self.evidence_at,
-            evidence: self.evidence.clone(),
+            evidence: self.evidence.to_string(),
         })
     }
 

@@ -111,7 +111,7 @@ impl TargetState {
             let wanted = (state.rule().signal, state.rule().condition);
             let found =
                 forecasts.iter().find(|(signal, limit, _)| (*signal, Condition::Forecast(*limit)) == wanted);
-            state.arrival = found.map(|(.., arrival)| *arrival);
+            state.arrival = found.map(|(.., arrival)| Box::new(*arrival));
         }
     }
 
