@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use futures::future::try_join;
 use k8s_openapi::api::{
     apps::v1::StatefulSet,
     core::v1::{ConfigMap, Node, Pod},
@@ -60,20 +61,26 @@ pub async fn read_live(
     protected: &(dyn Fn(&PodView) -> bool + Sync),
 ) -> Result<Live, Failed> {
     let found = read_pod(actuator, namespace, pod).await?;
-    let (pod, workload, node) = match found {
+    // A check is too old to act on after ten seconds, so on a slow API server its reads must not wait for each other.
+    let surroundings = async {
+        match &found {
+            Some(_) if also.only_pod => Ok((WorkloadFacts::Settled, NodeFacts::Ready)),
+            Some(pod) => Box::pin(try_join(read_workload(actuator, pod), read_node(actuator, pod))).await,
+            None => Ok((WorkloadFacts::Settled, NodeFacts::Unfit("the pod does not exist".into()))),
+        }
+    };
+    let ((workload, node), stop) = Box::pin(try_join(surroundings, read_stop(actuator, stop))).await?;
+    let pod = match found {
         Some(pod) => {
-            let workload =
-                if also.only_pod { WorkloadFacts::Settled } else { read_workload(actuator, &pod).await? };
-            let node = if also.only_pod { NodeFacts::Ready } else { read_node(actuator, &pod).await? };
             let mut facts = facts(&pod, now, protected(&pod));
             if let Some(services) = also.services
                 && facts.rotation.place != Place::Nowhere
             {
                 facts.rotation.services = Services::Read(services.read_endpoints(actuator, &pod).await?);
             }
-            (PodFacts::Present(facts), workload, node)
+            PodFacts::Present(facts)
         }
-        None => (PodFacts::Gone, WorkloadFacts::Settled, NodeFacts::Unfit("the pod does not exist".into())),
+        None => PodFacts::Gone,
     };
     let cron_job = match also.cron_job {
         Some((name, own)) => job::read_cron_job(actuator, namespace, name, own).await?,
@@ -83,7 +90,7 @@ pub async fn read_live(
         Some(of) => failover::read_group(actuator, namespace, of).await?,
         None => GroupFacts::Unread,
     };
-    let stop = read_stop(actuator, stop).await?;
+
     Ok(Live { stop, pod, workload, node, cron_job, group, peers: PeerView::Unread })
 }
 

@@ -138,6 +138,10 @@ impl<'a> RunningRemediation<'a> {
                 // Steps that are not taken yet come first.
                 Ok(Effect::Observe { .. }) if can_wait && self.ctx.are_steps_waiting() => return Some(RETRY),
                 Ok(Effect::Observe { deadline }) => self.observe(deadline).await,
+                // The next resync must know that this one was in vain, and learns that from the cache.
+                Ok(Effect::Release { .. }) if self.order.step == Step::Resync && !self.has_ended_in_cache() => {
+                    return Some(RETRY);
+                }
                 Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
                 Ok(Effect::LetGo) => self.let_go().await,
                 Ok(Effect::Later(millis)) => return Some(millis),
@@ -243,6 +247,14 @@ impl<'a> RunningRemediation<'a> {
         let policy = stores.policies.get(&key.namespace, &key.name);
         stores.lacks_policy(&key)
             || policy.is_some_and(|policy| policy.metadata.uid.as_ref() != Some(&self.object.spec.policy.uid))
+    }
+
+    fn has_ended_in_cache(&self) -> bool {
+        self.ctx
+            .stores
+            .remediations
+            .get(&self.key.namespace, &self.key.name)
+            .is_none_or(|of| of.phase().is_final())
     }
 
     async fn release(&self, acted: bool, exhausted: bool) -> Event {

@@ -155,6 +155,14 @@ fn slow_signer_is_not_taken_for_a_hung_one() {
 }
 
 #[test]
+fn slow_api_server_only_delays_a_restart() {
+    let events = "events: [{fault: {apiSlow: {latency: 2s}}}, {fault: hung, at: 30s, endedBy: [restart]}], expect: repair, for: 6m";
+    for subject in [VALIDATOR, HERMES] {
+        assert_restarted_within(&run(&describe(subject, "", events)), 20..130);
+    }
+}
+
+#[test]
 fn spare_node_that_is_down_does_not_excuse_a_client_that_has_worked_without_it() {
     let report = run(
         "network: {family: EthereumConsensus, references: 2}, expect: alert, causes: [Unknown], for: 8m, \

@@ -203,10 +203,10 @@ async fn cron_job_is_read_if_requested() {
     let cron_job = json!({"apiVersion": "batch/v1", "kind": "CronJob", "spec": {"suspend": true},
         "metadata": {"name": "resync", "uid": "c1", "generation": 1}});
     let jobs = json!({"apiVersion": "batch/v1", "kind": "JobList", "metadata": {}, "items": []});
-    let answers = [pod(), settled(), node(false, "True"), cron_job, jobs, map(&json!({}))];
+    let answers = [pod(), settled(), node(false, "True"), map(&json!({})), cron_job, jobs];
     let (client, fake) = Fake::answering(answers.map(|body| Answer::json(200, body)));
     let also = Also { cron_job: Some(("resync", "")), ..Also::default() };
     let live = read_live(&client, "cosmos", "val-0", &stop(), NOW, also, &|_| false).await.unwrap();
     assert_eq!(live.cron_job, CronJobFacts::Ready("c1/1".into()));
-    assert_eq!(fake.requests()[3].uri.path(), "/apis/batch/v1/namespaces/cosmos/cronjobs/resync");
+    assert_eq!(fake.requests()[4].uri.path(), "/apis/batch/v1/namespaces/cosmos/cronjobs/resync");
 }

@@ -29,10 +29,11 @@ impl RunningRemediation<'_> {
             .then(|| ctx.known.live_checks.take_passed(&spec.target.uid, self.order.step, ctx.clock.mono()))
             .flatten();
         let was_checked = proposed.is_some();
-        let record = if was_checked {
-            ctx.read_recent_ledger(&spec.network).await
+        let (record, live) = if let Some(live) = proposed {
+            (ctx.read_recent_ledger(&spec.network).await, Ok(live))
         } else {
-            ledgers::get(&ctx.clients.actuator, &spec.network).await
+            Box::pin(futures::future::join(ledgers::get(&ctx.clients.actuator, &spec.network), self.read_live()))
+                .await
         };
         let record = record.map_err(|error| error.to_string())?;
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
@@ -41,10 +42,7 @@ impl RunningRemediation<'_> {
         let locked_at = record.seats.iter().find(|lock| lock.remediation.uid == self.uid).map(|lock| lock.since);
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
-        let live = match proposed {
-            Some(live) => live,
-            None => self.read_live().await.map_err(|error| error.to_string())?,
-        };
+        let live = live.map_err(|error| error.to_string())?;
         if let PodFacts::Present(pod) = &live.pod {
             self.services = pod.rotation.services();
             self.switch = pod.rotation.switch;

@@ -12,7 +12,7 @@ use crate::{
         Step,
         steps::{
             Situation,
-            plan::{Obstacle, changed_at, impossible, waits},
+            plan::{Obstacle, acted_at, changed_at, impossible, waits},
         },
     },
     pod::PodView,
@@ -63,27 +63,44 @@ pub(super) fn list<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Ve
     entries.filter_map(|entry| entry.spec.action.resync.as_ref()).collect()
 }
 
+/// Whether the target last worked before a resync has ended. A fault that came later may be another one.
+fn has_failed_before(situation: &Situation<'_>, target: &TargetSnapshot, entry: &NodeRemediation) -> bool {
+    let record = situation.facts.find_record(&situation.snapshot.policy, &target.pod);
+    let worked_at = record.and_then(|record| record.worked_at.as_ref());
+    worked_at.map(|at| Server(at.0.as_millisecond())) < changed_at(entry)
+}
+
+/// The resyncs of other replicas that have not worked since. A replica has no pod while its old data return, so these are
+/// found in the journal.
+fn list_of_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a NodeRemediation> {
+    let is_unhelped = |entry: &&NodeRemediation| {
+        let mut pods = situation.snapshot.targets.iter().filter(|of| of.facts.slot == entry.spec.target.slot);
+        match pods.next() {
+            Some(first) => first.facts.never_healthy || pods.any(|other| other.facts.never_healthy),
+            None => has_failed_before(situation, target, entry),
+        }
+    };
+    let is_of_sibling = |entry: &&NodeRemediation| {
+        entry.serves(&situation.snapshot.policy.id)
+            && entry.spec.target.slot != target.facts.slot
+            && Step::of(&entry.spec.action) == Step::Resync
+    };
+    situation.journal.iter().map(AsRef::as_ref).filter(is_of_sibling).filter(is_unhelped).collect()
+}
+
 /// The pod of a sibling that new data of this kind have left as it was, and that has failed together with the target.
 pub(super) fn find_sibling<'a>(
     situation: &Situation<'a>,
     target: &TargetSnapshot,
     is_of_the_kind: impl Fn(&ResyncAction) -> bool,
 ) -> Option<&'a str> {
-    let policy = &*situation.snapshot.policy;
-    let worked_at = situation.facts.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
-    let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
     let was_in_vain = |entry: &&NodeRemediation| {
         let action = entry.spec.action.resync.as_ref();
-        // A fault that came later may be another one.
         has_failed_with_its_data(entry)
             && action.is_some_and(|action| brings_new_data(action) && is_of_the_kind(action))
-            && worked_at < changed_at(entry)
+            && has_failed_before(situation, target, entry)
     };
-    let mut siblings = situation.snapshot.targets.iter().filter(|of| of.facts.slot != target.facts.slot);
-    let sibling = siblings.find(|sibling| {
-        sibling.facts.never_healthy && list_resyncs(situation, (policy, &sibling.pod)).iter().any(was_in_vain)
-    });
-    sibling.map(|sibling| sibling.facts.pod.as_str())
+    list_of_siblings(situation, target).into_iter().find(was_in_vain).map(|entry| entry.spec.target.pod.as_str())
 }
 
 pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
@@ -122,17 +139,21 @@ fn check_partners(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<
 }
 
 fn check_siblings(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
-    let was_in_vain = |sibling: &&TargetSnapshot| {
-        let last = situation.last_taken(sibling, Step::Resync).map(|(_, entry)| entry);
-        let action =
-            last.filter(|entry| entry.phase() == Phase::Failed).and_then(|of| of.spec.action.resync.as_ref());
-        sibling.facts.slot != target.facts.slot
-            && sibling.facts.never_healthy
-            && action.is_some_and(|action| {
-                action.trial == Some(true) && (brings_new_data(action) || found.cause == ResyncCause::Stalled)
-            })
+    let entries = list_of_siblings(situation, target);
+    let was_in_vain = |entry: &&&NodeRemediation| {
+        let order = |of: &NodeRemediation| (acted_at(of), of.spec.attempt);
+        let is_later = |other: &&NodeRemediation| {
+            other.spec.target.slot == entry.spec.target.slot && order(other) > order(entry)
+        };
+        let is_failed_trial = entry.spec.action.resync.as_ref().is_some_and(|action| {
+            action.trial == Some(true) && (brings_new_data(action) || found.cause == ResyncCause::Stalled)
+        });
+        is_failed_trial
+            && entry.phase() == Phase::Failed
+            && acted_at(entry).is_some()
+            && !entries.iter().any(is_later)
     };
-    situation.snapshot.targets.iter().find(was_in_vain).map_or(Ok(()), |sibling| {
-        impossible(format!("new data have not helped {}: check what both share", sibling.facts.pod))
+    entries.iter().find(was_in_vain).map_or(Ok(()), |entry| {
+        impossible(format!("new data have not helped {}: check what both share", entry.spec.target.pod))
     })
 }
