@@ -27,10 +27,11 @@ pub(super) struct PastNumbers {
     before: Option<(u64, PackedMono)>,
     /// Whether the peak is above an earlier one. The first sample is no rise, nor is the first after a fall.
     rose: bool,
-    /// A height far below the peak that has been seen once.
-    fallen: Option<u64>,
-    /// The fields of [`LastKnown`]. As bytes, the number needs no padding.
-    last: Option<([u8; 16], PackedMono, Mono)>,
+    /// One more than a height far below the peak that has been seen once.
+    fallen: Option<NonZeroU64>,
+    /// The fields of [`LastKnown`]. A large fleet has over 100,000 of these, and millionths of 64 bits fit into 12 bytes.
+    last_micros: [u8; 12],
+    last_times: Option<(PackedMono, Mono)>,
 }
 
 /// An instant whose `Option` takes no more memory than itself.
@@ -56,9 +57,10 @@ impl PastNumbers {
                 self.rose = self.peak.replace((now, PackedMono::pack(at))).is_some();
             }
         }
-        if let Some(micros) = number.micros().map(i128::to_le_bytes) {
-            let since = self.last.filter(|(last, ..)| *last == micros).map(|(_, since, _)| since);
-            self.last = Some((micros, since.unwrap_or(PackedMono::pack(at)), at));
+        if let Some(micros) = number.micros() {
+            let since = self.last().filter(|last| last.micros == micros).map_or(at, |last| last.since);
+            self.last_micros.copy_from_slice(&micros.to_le_bytes()[..12]);
+            self.last_times = Some((PackedMono::pack(since), at));
         }
     }
 
@@ -70,11 +72,11 @@ impl PastNumbers {
             self.fallen = None;
             return Ok(());
         };
-        if self.fallen.take().is_some_and(|fallen| now >= fallen) {
+        if self.fallen.take().is_some_and(|fallen| now >= fallen.get() - 1) {
             (self.peak, self.before) = (None, None);
             return Ok(());
         }
-        self.fallen = Some(now);
+        self.fallen = Some(NonZeroU64::MIN.saturating_add(now));
         Err(Unknown::Invalid(format!("it fell from {most} to {now}; a second sample has to confirm it")))
     }
 
@@ -91,7 +93,24 @@ impl PastNumbers {
     }
 
     pub fn last(&self) -> Option<LastKnown> {
-        let (micros, since, until) = self.last?;
-        Some(LastKnown { micros: i128::from_le_bytes(micros), since: since.unpack(), until })
+        let ((since, until), mut bytes) = (self.last_times?, [0; 16]);
+        bytes[4..].copy_from_slice(&self.last_micros);
+        // The shift restores the sign.
+        Some(LastKnown { micros: i128::from_le_bytes(bytes) >> 32, since: since.unpack(), until })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn extreme_numbers_are_kept_in_little_memory() {
+        for number in [Value::Whole(u64::MAX), Value::Micros(i64::MIN), Value::Micros(-1), Value::Whole(0)] {
+            let mut past = PastNumbers::default();
+            past.note(&number, Mono(1), None);
+            assert_eq!(past.last().map(|last| last.micros), number.micros());
+        }
+        assert!(size_of::<PastNumbers>() <= 72);
     }
 }

@@ -49,7 +49,8 @@ const SIGNER: Question = Question::evidence(&[Signal::Round, Signal::RoundAge, S
 pub struct CometBft {
     endpoint: Endpoint,
     chain: Expected,
-    rest: Option<Rest>,
+    /// Boxed, because many nodes have none.
+    rest: Option<Box<Rest>>,
     support: Support,
     /// Height, round and step, and when they were first seen.
     round: Option<(String, Mono)>,
@@ -63,8 +64,8 @@ pub struct CometBft {
 }
 
 impl CometBft {
-    pub const fn new(endpoint: Endpoint, chain: Expected, rest: Option<Rest>) -> Self {
-        let (round, pace, key) = (None, None, None);
+    pub fn new(endpoint: Endpoint, chain: Expected, rest: Option<Rest>) -> Self {
+        let (round, pace, key, rest) = (None, None, None, rest.map(Box::new));
         Self {
             endpoint,
             chain,
