@@ -24,7 +24,7 @@ use mainstay_resources::{
 use crate::{
     plan::{DecisionContext, Guard, Step, all, guards_of, steps::Right},
     pod::{Place, Services},
-    policy::{NetworkPlan, Policy, Rule, SourceKind, required_healthy},
+    policy::{NetworkPlan, Policy, Rule, SourceKind, reads_ibc, required_healthy},
     signal::{Mono, Signal},
     snapshot::{PodFacts, TargetSnapshot},
 };
@@ -55,6 +55,8 @@ pub struct Cluster<'a> {
     pub eviction_obstacle: Option<&'a EvictionObstacle>,
     /// Why one of its claims could not grow.
     pub growth_obstacle: Option<&'a str>,
+    /// What could not be read of the chains of a relayer.
+    pub unread_chains: Option<&'a str>,
     /// As `Fleet::explain_needs` explains them.
     pub needs: &'a [String],
     pub granted: &'a [Right],
@@ -97,6 +99,7 @@ pub fn limitations(
     if let Some(cluster) = cluster {
         pods(policy, cluster, &mut add);
         repairs::check(policy, cluster, &mut add);
+        relayed_chains(policy, cluster, &mut add);
         for message in cluster.needs {
             add(ConditionReason::NoPartner, "spec.needs", message);
         }
@@ -163,6 +166,16 @@ fn feed(policy: &Policy, network: Option<&NetworkPlan>, add: Add<'_>) {
         let message =
             "the feed is read from the references of the Network, which has none: add some to its spec.references";
         add(ConditionReason::NoReferences, "spec.network", message);
+    }
+}
+
+fn relayed_chains(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
+    if let Some(unread) = cluster.unread_chains {
+        add(ConditionReason::NoChainData, "spec.telemetry", unread);
+    } else if (policy.role, policy.family) == (Role::Relayer, Family::CometBFT) && !reads_ibc(&policy.sources) {
+        let message = "it is judged only by its own metrics, which may hide a stuck packet or an expired client: add the \
+                       source `ibc`, which `mainstay discover --all` prints";
+        add(ConditionReason::NoChainData, "spec.telemetry", message);
     }
 }
 
@@ -387,6 +400,7 @@ mod tests {
             service_obstacle: None,
             eviction_obstacle: None,
             growth_obstacle: None,
+            unread_chains: None,
             now: now.mono,
         };
         change(&mut cluster);

@@ -62,6 +62,7 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
         (_, Software::ValidatorClient) => {
             Some("name some of its keys in `validators` of its source, so that it is judged by the chain")
         }
+        (Role::Relayer, _) if component.relayer.is_some() => None,
         (Role::Relayer, _) => Some("to give it another node when its own fails, use the step switchUpstream"),
         _ => None,
     };
@@ -95,6 +96,11 @@ impl Situation<'_> {
                 "it has hostNetwork: add `hostNetworkNamespaces: [{}]` to Network/{network}",
                 workload.namespace
             ));
+        }
+        if let Some(port) = component.find_api_without_metrics() {
+            return self.find_closed_network_policy().map(|policy| {
+                format!("NetworkPolicy {policy} keeps Mainstay out: admit its namespace to port {port}")
+            });
         }
         if software == Software::Hermes && !self.serves_hermes_telemetry() {
             return Some("switch its telemetry on, which is off by default: `[telemetry] enabled = true` and `host = '0.0.0.0'`".into());

@@ -15,6 +15,7 @@ use super::{
     clients::Guess,
     container::{Container, Port},
     ports::Candidate,
+    relayer::Relayer,
     roles::{Heard, choose_role},
 };
 
@@ -40,6 +41,8 @@ pub(crate) struct Component<'a> {
     pub validator_client: Option<Endpoint>,
     /// The port of its Cosmos REST API, if that has answered.
     pub rest: Option<Fact<PortName>>,
+    /// What a Hermes serves.
+    pub relayer: Option<Relayer>,
     pub chains: Option<Fact<Vec<String>>>,
     pub answer: Option<Identity>,
     /// Why its port gave no answer.
@@ -86,7 +89,8 @@ pub async fn examine<'a>(workload: &'a Workload, ports: &impl Ports) -> Examined
             }
         }
         for component in conclude(workload, container, &results) {
-            components.push(Component { rest: component.ask_rest(ports).await, ..component });
+            let (rest, relayer) = (component.ask_rest(ports).await, component.ask_hermes(ports).await);
+            components.push(Component { rest, relayer, ..component });
         }
     }
     Examined::of(workload, components)
@@ -157,6 +161,7 @@ fn conclude<'a>(workload: &'a Workload, container: &'a Container, results: &[Por
             endpoint: None,
             validator_client: None,
             rest: None,
+            relayer: None,
             silence: None,
         }
     };

@@ -22,6 +22,7 @@ mod proposal;
 pub mod protect;
 mod references;
 mod rehearsal;
+mod relayer;
 mod rest;
 mod roles;
 mod selector;

@@ -40,7 +40,7 @@ fn may_need(user: &Component<'_>, setting: &str, needed: &Component<'_>) -> bool
 }
 
 /// The hosts in a value, such as `http://a:1,id@b.c:2`. A bare word is too often something else.
-fn list_hosts(value: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn list_hosts(value: &str) -> impl Iterator<Item = &str> {
     value.split([',', ' ']).filter_map(|address| {
         let (has_scheme, rest) = address.split_once("://").map_or((false, address), |(_, rest)| (true, rest));
         let authority = rest.split('/').next()?.rsplit('@').next()?.trim_matches(['[', ']', '"', '\'']);
@@ -69,7 +69,7 @@ fn is_host_of(host: &str, namespace: &str, component: &Component<'_>, services: 
 /// A host that a component may connect to.
 struct Mention<'a> {
     host: &'a str,
-    /// `None` if only another container of its pod has it.
+    /// `None` if only another container of its pod has it, or the API of a relayer.
     setting: Option<&'a Setting>,
 }
 
@@ -97,12 +97,18 @@ pub(crate) fn find_pairs(inventory: &Inventory, components: &[Component<'_>]) ->
             });
         }
         let settings = own.container.settings.all.iter();
-        pairs.extend(directory.resolve(
-            user,
-            settings.flat_map(|setting| {
-                list_hosts(&setting.value).map(move |host| Mention { host, setting: Some(setting) })
-            }),
-        ));
+        let upstreams =
+            own.relayer.iter().flat_map(|relayer| &relayer.chains).filter_map(|chain| chain.host.as_deref());
+        pairs.extend(
+            directory.resolve(
+                user,
+                settings
+                    .flat_map(|setting| {
+                        list_hosts(&setting.value).map(move |host| Mention { host, setting: Some(setting) })
+                    })
+                    .chain(upstreams.map(|host| Mention { host, setting: None })),
+            ),
+        );
         let is_partner = |pair: &Pair| {
             pair.shares_chain && Some(components[pair.needed].guess.software) == find_partner_kind(software)
         };
@@ -208,7 +214,9 @@ impl<'a> Directory<'a> {
         let is_one_to_one = [own, other].iter().all(|component| component.workload.kind == "StatefulSet")
             && own.workload.replicas == other.workload.replicas
             && (host.contains('$') || (drives(software, other.guess.software) && !is_l1 && has_host_per_pod));
-        let from = setting.map_or_else(|| "an address in another container of its pod".into(), Setting::describe);
+        let elsewhere =
+            if own.relayer.is_some() { "its rpc_addr" } else { "an address in another container of its pod" };
+        let from = setting.map_or_else(|| elsewhere.into(), Setting::describe);
         let matching = Fact::guessed(if is_one_to_one { Matching::SameOrdinal } else { Matching::Any }, from);
         // A remote signer dials its node, which is the one that needs the other.
         let (user, needed) = if software == CometBftSigner { (needed, user) } else { (user, needed) };

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use mainstay_core::{client::Software, policy::preset};
 use mainstay_resources::policy::{Matching, Role};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use super::{
     examine::{Component, Endpoint},
@@ -19,7 +19,14 @@ pub(crate) const MOST_PARTNERS: usize = 8;
 /// In seconds: the default grace period of Kubernetes.
 const GRACE_IF_HUNG: u64 = 30;
 
-pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str, selector: Value) -> Resource {
+/// `steps`: those beside the preset's.
+pub(crate) fn write_policy(
+    component: &Component<'_>,
+    name: &str,
+    network: &str,
+    selector: Value,
+    steps: Map<String, Value>,
+) -> Resource {
     let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
     let metadata = json!({"name": name, "namespace": workload.namespace});
     let mut policy = Resource::new("NodeHealthPolicy", metadata);
@@ -37,7 +44,7 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
             Some("it fetches its data at every start, so a step may drop them"),
         );
     }
-    write_steps(&mut policy, component);
+    write_steps(&mut policy, component, steps);
     // By this name it replaces the source of the preset.
     let main =
         preset(software.family(), role).sources.first().map_or_else(|| "metrics".into(), |of| of.name.clone());
@@ -45,7 +52,9 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
         software.write_source(name, &of.port.value, of.is_metrics, of.path)
     };
     let is_described = component.write_sources_of_client(&mut policy);
-    if let Some(endpoint) = component.endpoint.as_ref().filter(|_| !is_described) {
+    if let Some(port) = component.find_api_without_metrics() {
+        policy.push("telemetry", json!({"name": main, "hermes": {"port": port}}), None);
+    } else if let Some(endpoint) = component.endpoint.as_ref().filter(|_| !is_described) {
         let (mut source, rest) =
             (write(software, &main, endpoint), component.rest.clone().or_else(|| component.guess_rest()));
         if let Some(rest) = &rest {
@@ -64,7 +73,7 @@ pub(crate) fn write_policy(component: &Component<'_>, name: &str, network: &str,
 }
 
 /// Those of the preset, where one of them needs a setting.
-fn write_steps(policy: &mut Resource, component: &Component<'_>) {
+fn write_steps(policy: &mut Resource, component: &Component<'_>, further: Map<String, Value>) {
     let (workload, role) = (component.workload, component.role.value);
     let adds_label =
         component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
@@ -78,10 +87,11 @@ fn write_steps(policy: &mut Resource, component: &Component<'_>) {
             && workload.containers.iter().all(|other| {
                 other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()
             });
-    if !adds_label && !shortens_grace {
+    if !adds_label && !shortens_grace && further.is_empty() {
         return;
     }
-    let mut steps = json!({"restart": {}, "page": {}});
+    let mut steps = Value::Object(further);
+    (steps["restart"], steps["page"]) = (json!({}), json!({}));
     if matches!(role, Role::FullNode | Role::Sentry) {
         steps["reroute"] = if adds_label { json!({"addLabel": true}) } else { json!({}) };
     }

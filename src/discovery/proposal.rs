@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::client::Software;
-use mainstay_resources::Duration;
+use mainstay_resources::{Duration, Family, policy::Role};
 use serde_json::{Value, json};
 
 use super::{
@@ -18,6 +18,7 @@ use super::{
     policy::{MOST_PARTNERS, write_needs, write_policy},
     references::{Reference, assign_references, count_observers, suggest_reference},
     rehearsal::predict_protection,
+    relayer,
     roles::note_remote_signers,
     selector::choose_selector,
     services::write_service,
@@ -51,6 +52,15 @@ pub(crate) struct Network<'a> {
     pub nodes: u64,
     /// The places of its components.
     members: Vec<usize>,
+    /// A relayer's endpoint as a reference, if its namespace has no node to ask.
+    of_relayer: Option<Value>,
+}
+
+impl Network<'_> {
+    fn has_head(&self) -> bool {
+        let has_references = |existing: &Value| !items(&existing["spec"]["references"]).is_empty();
+        self.nodes > 0 || self.existing.map_or(self.of_relayer.is_some(), has_references)
+    }
 }
 
 #[derive(Debug, Default)]
@@ -72,7 +82,8 @@ pub fn propose(
         examined.iter().filter(|examined| examined.components.is_empty()).map(|examined| examined.workload),
     );
     let mut components: Vec<_> = examined.into_iter().flat_map(|examined| examined.components).collect();
-    let pairs = find_pairs(inventory, &components);
+    let standbys = relayer::prepare(inventory, &mut components);
+    let mut pairs = find_pairs(inventory, &components);
     note_remote_signers(&mut components, &pairs);
     let existing =
         |kind, namespace: &str| if options.includes_existing { &[] } else { inventory.list(kind, namespace) };
@@ -84,8 +95,12 @@ pub fn propose(
     let networks = name_networks(&components, &chains, existing("Network", ""), &watched);
     let names =
         name_policies(&components, &watched, |namespace| list_names(existing("NodeHealthPolicy", namespace)));
-    let selectors: Vec<_> =
-        components.iter().map(|component| choose_selector(component.workload, inventory)).collect();
+    let select = |component: &Component<'_>| {
+        relayer::select_with_standby(component, &standbys)
+            .or_else(|| choose_selector(component.workload, inventory))
+    };
+    let selectors: Vec<_> = components.iter().map(select).collect();
+    let upstreams = relayer::choose_upstreams(&mut pairs, &components, &watched);
 
     let mut used = BTreeMap::<&Chain, BTreeSet<&str>>::new();
     for (at, component) in
@@ -141,8 +156,12 @@ pub fn propose(
             proposal.rows.push(Row::of(component, &network.name, advise(&situation)));
             continue;
         };
-        let mut policy = write_policy(component, &names[at], &network.name, selector.clone());
+        let steps = relayer::list_steps(component, &standbys, upstreams.contains(&at));
+        let mut policy = write_policy(component, &names[at], &network.name, selector.clone(), steps);
         let joined = list_joined(component, &chains[at], &networks);
+        let served = [&chains[at]].into_iter().chain(joined.iter().copied());
+        let gaps =
+            relayer::write_source(&mut policy, component, served.map(|chain| (&*chain.1, &*networks[chain].name)));
         if !joined.is_empty() {
             policy.set("joins", joined.iter().map(|chain| networks[*chain].name.as_str()).collect(), None);
         }
@@ -155,7 +174,10 @@ pub fn propose(
             &predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
+        advice.changes.extend(gaps);
+        advice.changes.extend(relayer::describe_upstreams(inventory, own_pairs, &components, &names));
         advice.changes.iter().for_each(|change| policy.remark(change));
+        relayer::write_standby_commands(&mut policy, component, &standbys);
         proposal.rows.push(Row::of(component, &network.name, advice));
         proposal.resources.push(policy);
         let taken = service_names
@@ -167,6 +189,9 @@ pub fn propose(
             taken,
         );
         proposal.resources.extend(write_service(inventory, component, &name, selector));
+        if upstreams.contains(&at) {
+            proposal.resources.extend(relayer::write_upstream_service(inventory, component, &names[at], selector));
+        }
     }
     Ok(proposal)
 }
@@ -220,22 +245,43 @@ fn name_networks<'a>(
         .zip(watched)
         .filter_map(|(chain, policy)| Some((chain, text(&(*policy)?["spec"]["network"]))))
         .collect();
-    for (at, (family, id)) in chains.iter().enumerate() {
-        let network = networks.entry((*family, id.clone())).or_insert_with(|| {
+    // A relayer's own endpoint shows the head of a chain that has no node here.
+    let of_relayers = components.iter().enumerate().flat_map(|(at, component)| {
+        let served = component.relayer.iter().flat_map(|relayer| &relayer.chains);
+        served.map(move |chain| (at, (Family::CometBFT, chain.id.clone()), Some(chain)))
+    });
+    for (at, chain, relayed) in
+        chains.iter().enumerate().map(|(at, chain)| (at, chain.clone(), None)).chain(of_relayers)
+    {
+        let (family, id) = &chain;
+        let network = networks.entry(chain.clone()).or_insert_with(|| {
             let is_same = |network: &&Value| {
                 let (spec, name) = (&network["spec"], &network["metadata"]["name"]);
                 // A Network may give its chain by another name, such as the genesis hash.
                 spec["family"] == json!(family)
-                    && (crate::described::is_chain_of(spec, id) || in_use.contains(&(&chains[at], text(name))))
+                    && (crate::described::is_chain_of(spec, id) || in_use.contains(&(&chain, text(name))))
             };
             let existing = existing.iter().find(is_same);
             let wanted =
                 if id.starts_with(UNKNOWN_CHAIN) { id.clone() } else { chains::name_network(*family, id) };
             let name = existing
                 .map_or_else(|| take_name(&wanted, &mut taken), |of| text(&of["metadata"]["name"]).to_owned());
-            Network { name, existing, nodes: 0, members: Vec::new() }
+            Network { name, existing, nodes: 0, members: Vec::new(), of_relayer: None }
         });
         let component = &components[at];
+        if let Some(relayed) = relayed {
+            let is_neighbour = |other: &usize| {
+                let other = &components[*other];
+                other.workload.namespace == component.workload.namespace && other.serves_rpc()
+            };
+            if !network.members.iter().any(is_neighbour) {
+                network.of_relayer = network.of_relayer.take().or_else(|| relayed.reference.clone());
+            }
+            if network.members.is_empty() && network.existing.is_none() {
+                network.members.push(at);
+            }
+            continue;
+        }
         network.members.push(at);
         if component.guess.software.is_node() && !component.is_follower() {
             network.nodes += component.workload.replicas;
@@ -245,6 +291,11 @@ fn name_networks<'a>(
 }
 
 impl Component<'_> {
+    /// Whether it is a node for clients.
+    pub fn serves_rpc(&self) -> bool {
+        matches!(self.role.value, Role::FullNode | Role::Sentry)
+    }
+
     /// Erigon's rpcdaemon has no head of its own.
     pub fn is_follower(&self) -> bool {
         self.container.settings.programs.iter().any(|program| program == "rpcdaemon")
@@ -276,7 +327,7 @@ fn take_name(wanted: &str, taken: &mut BTreeSet<String>) -> String {
     name
 }
 
-/// Only chains with nodes: while the head of a joined network is unknown, the relayer is never restarted.
+/// Only chains with nodes or references: while the head of a joined network is unknown, the relayer is never restarted.
 fn list_joined<'a>(
     component: &Component<'_>,
     own: &Chain,
@@ -286,7 +337,7 @@ fn list_joined<'a>(
         component.chains.iter().filter(|_| is_client_of_many(component.guess.software)).flat_map(|of| &of.value);
     let known = named.filter_map(|id| networks.get_key_value(&(own.0, id.clone())));
     known
-        .filter(|(chain, network)| *chain != own && network.nodes > 0)
+        .filter(|(chain, network)| *chain != own && network.has_head())
         .map(|(chain, _)| chain)
         .take(MOST_PARTNERS)
         .collect()
@@ -369,6 +420,12 @@ impl Proposal {
             let why = "shows whether a validator of another namespace signs; its owner could get that validator restarted";
             resource.remark(&format!("The reference {why}"));
             resource.push("references", reference, None);
+        } else if let Some(reference) = network.of_relayer.clone().filter(|_| references.is_empty()) {
+            resource.push(
+                "references",
+                reference,
+                Some("the endpoint of a relayer; add others, or its stall looks like a halt"),
+            );
         }
         for reference in references {
             resource.push("references", reference, None);

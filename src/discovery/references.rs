@@ -49,6 +49,12 @@ impl Reference {
     }
 }
 
+/// As an item of `references`; `None` if the address has a key.
+pub(crate) fn describe_reference(url: &str) -> Option<Value> {
+    let Reference { host, url, .. } = Reference::parse(url).ok()?;
+    Some(json!({"name": format!("{host:.56}-1"), "url": url}))
+}
+
 /// Unlike the name of a chain, it mixes letters with digits or capitals all along.
 fn looks_like_a_key(segment: &str) -> bool {
     let changes = segment.as_bytes().windows(2).filter(|pair| {

@@ -53,6 +53,7 @@ pub(crate) fn predict_protection(
         service_obstacle: None,
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: None,
+        unread_chains: None,
         needs: &[],
         granted: &[],
         now: NOW.mono,

@@ -36,7 +36,7 @@ pub struct ServiceChanges {
 impl Component<'_> {
     /// Whether it has clients, and another pod for them.
     pub fn can_be_rerouted(&self) -> bool {
-        matches!(self.role.value, Role::FullNode | Role::Sentry) && self.workload.replicas > 1
+        self.serves_rpc() && self.workload.replicas > 1
     }
 }
 

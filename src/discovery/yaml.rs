@@ -38,7 +38,8 @@ fn format_value(value: &Value) -> String {
         Value::Object(fields) => {
             let mut fields: Vec<_> = fields.iter().collect();
             fields.sort_by_key(|(name, _)| {
-                !["name", "policy", "port", "matchLabels", "reroute", "restart"].contains(&name.as_str())
+                !["name", "network", "policy", "port", "matchLabels", "reroute", "restart"]
+                    .contains(&name.as_str())
             });
             let field =
                 |(name, value): (&String, _)| format!("{}: {}", format_value(&json!(name)), format_value(value));
@@ -57,7 +58,7 @@ pub(crate) fn format_document(about: &str, object: &Value) -> String {
 /// The lines of a list or an object. What fits into one is in flow style.
 fn format_block(value: &Value, indent: usize) -> Vec<String> {
     const WIDTH: usize = 120;
-    const FIRST: [&str; 7] = ["apiVersion", "kind", "metadata", "name", "image", "command", "args"];
+    const FIRST: [&str; 8] = ["apiVersion", "kind", "metadata", "name", "network", "image", "command", "args"];
     let inline = |start: &str, value: &Value| {
         let written = format!("{start} {}", format_value(value));
         let has_parts = value.get(0).is_some() || value.as_object().is_some_and(|fields| !fields.is_empty());
@@ -106,13 +107,23 @@ impl Resource {
     /// Adds to a list. No other field may be set between its items.
     pub fn push(&mut self, field: &str, item: Value, guess: Option<&str>) {
         let written = format!("- {}{}", format_value(&item), format_comment(guess));
+        self.push_lines(field, item, vec![written]);
+    }
+
+    /// The same for an item that may need several lines.
+    pub fn push_block(&mut self, field: &str, item: Value) {
+        let lines = format_block(&json!([item]), 2);
+        self.push_lines(field, item, lines);
+    }
+
+    fn push_lines(&mut self, field: &str, item: Value, lines: Vec<String>) {
         if let Some(list) = self.object["spec"][field].as_array_mut() {
             list.push(item);
         } else {
             self.lines.push(format!("{field}:"));
             self.object["spec"][field] = json!([item]);
         }
-        self.lines.push(written);
+        self.lines.extend(lines);
     }
 
     pub fn remark(&mut self, remark: &str) {

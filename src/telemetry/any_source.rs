@@ -188,7 +188,7 @@ impl AnySource {
             SourceKind::Work { port, metrics } => {
                 Self::Work(Box::new(Work::new(client, url(port, &source.options.path), source, metrics)))
             }
-            SourceKind::Prometheus { .. } => return None,
+            SourceKind::Prometheus { .. } | SourceKind::Ibc(_) => return None,
         };
         if let Some(peer_heads) = source.peer_heads() {
             peer_heads.is_wanted = true;

@@ -14,8 +14,9 @@ use mainstay_resources::policy::{Combine, Exporter};
 
 use super::{
     attestations::Attestations,
-    exposition::{Series, Sink},
+    exposition::{self, Format, Series, Sink},
     hermes_backlog::{BacklogPage, Backlogs},
+    hermes_gauges::HermesGauges,
     source::Expected,
 };
 
@@ -80,6 +81,7 @@ pub(super) struct Kept {
     series: HashMap<usize, HashMap<u64, (f64, Mono)>>,
     attestations: Attestations,
     backlogs: Backlogs,
+    gauges: HermesGauges,
 }
 
 /// The wanted series of one page.
@@ -88,6 +90,7 @@ pub(super) struct Page<'a> {
     wall: Wall,
     found: Vec<Found>,
     backlog: BacklogPage,
+    gauges: HermesGauges,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -161,7 +164,7 @@ impl Extract {
 
     pub fn page(&self, wall: Wall) -> Page<'_> {
         let found = vec![Found::default(); self.wants.len()];
-        Page { extract: self, wall, found, backlog: BacklogPage::default() }
+        Page { extract: self, wall, found, backlog: BacklogPage::default(), gauges: HermesGauges::default() }
     }
 
     #[inline]
@@ -189,6 +192,7 @@ impl Sink for Page<'_> {
         }
         if self.extract.reads == Some(Exporter::Hermes) {
             self.backlog.note(name, series);
+            self.gauges.note(name, series);
             for name in strip_prefixes(name) {
                 self.backlog.note(name, series);
                 if self.extract.may_want(name) {
@@ -268,7 +272,11 @@ impl Page<'_> {
     }
 
     /// A value or a reason for each signal on the page.
-    pub fn values(self, kept: &mut Kept, reported: &mut Reported, now: Mono, wall: Wall) -> Values {
+    pub fn values(mut self, kept: &mut Kept, reported: &mut Reported, now: Mono, wall: Wall) -> Values {
+        if self.extract.reads == Some(Exporter::Hermes) {
+            let absent = kept.gauges.list_absent(std::mem::take(&mut self.gauges));
+            exposition::read(absent.as_bytes(), Format::Text, &mut self);
+        }
         let mut values = Vec::<(Signal, Result<Value, Unknown>)>::new();
         for (index, (want, mut found)) in self.extract.wants.iter().zip(self.found).enumerate() {
             if want.own.is_some() || !found.identities.is_empty() {

@@ -1,10 +1,13 @@
 //! Asks a port what software it belongs to, and on which chain. All requests only read.
 
+use std::collections::BTreeSet;
+
 use mainstay_core::client::{Software, items, text};
 use serde_json::{Value, json};
 
 use crate::{
     ask::{AskError, Endpoint, Session, document, uri_outcome},
+    exposition::{self, Format, Series},
     number::whole,
 };
 
@@ -33,6 +36,9 @@ pub struct Identity {
     pub version: String,
     /// A port forward reaches such a port, and Mainstay would not.
     pub listens_on_loopback: bool,
+    /// Those of Hermes, each with its chain. A channel has its port: `transfer/channel-0`.
+    pub channels: BTreeSet<(String, String)>,
+    pub accounts: BTreeSet<(String, String)>,
 }
 
 pub fn is_chain_id(text: &str) -> bool {
@@ -41,6 +47,17 @@ pub fn is_chain_id(text: &str) -> bool {
 }
 
 impl Identity {
+    /// Hermes creates these series for each channel that it serves. Others are labelled with the other end's chain.
+    fn note_hermes(&mut self, series: &Series<'_>) {
+        let (name, label) = (series.name(), |name: &str| series.labels.get(name).map(String::from));
+        if name.contains("backlog_") || name.ends_with("send_packet_events_total") {
+            let channel = label("port").zip(label("channel")).map(|(port, channel)| format!("{port}/{channel}"));
+            self.channels.extend(label("chain").zip(channel));
+        } else if name.ends_with("wallet_balance") {
+            self.accounts.extend(label("chain").zip(label("account")));
+        }
+    }
+
     fn of(software: Software, chain: &str) -> Self {
         let chains = is_chain_id(chain).then(|| chain.to_owned()).into_iter().collect();
         Self { software: Some(software), chains, ..Self::default() }
@@ -59,7 +76,7 @@ fn measure(mut blocks: Vec<(u64, u64)>) -> Option<u64> {
 }
 
 fn list_distinct<'a>(chains: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let chains: std::collections::BTreeSet<_> = chains.filter(|chain| is_chain_id(chain)).collect();
+    let chains: BTreeSet<_> = chains.filter(|chain| is_chain_id(chain)).collect();
     chains.into_iter().map(str::to_owned).collect()
 }
 
@@ -90,7 +107,11 @@ fn read_metrics(page: &str) -> Identity {
         Some("scraper") => None,
         _ => Some(software),
     };
-    Identity { software, chains: list_distinct(labels("chain=\"")), ..Identity::default() }
+    let mut identity = Identity { software, chains: list_distinct(labels("chain=\"")), ..Identity::default() };
+    if software == Some(Software::Hermes) {
+        exposition::read(page.as_bytes(), Format::Text, &mut |series: &Series<'_>| identity.note_hermes(series));
+    }
+    identity
 }
 
 impl Endpoint {

@@ -3,7 +3,7 @@
 //! A relayer or an oracle has no chain node of its own, and policies may not name hosts. So the network's references are
 //! tried in order until one on the right chain answers.
 
-use std::{collections::VecDeque, time::Duration};
+use std::time::Duration;
 
 use mainstay_core::{
     policy::{FEED, Reference, WALLET},
@@ -21,15 +21,10 @@ use super::{
     execution::{Header, contract, ratio},
     number::{self, Hex},
     report::Report,
+    runway::Runway,
     source::{Expected, Source},
 };
 
-/// The runway is computed from the spending in this period (milliseconds).
-const SPENDING: u64 = 24 * 3_600_000;
-/// The shortest period for that (milliseconds).
-const LEAST_SPENDING: u64 = 600_000;
-/// The interval for recording the balance (milliseconds).
-const NOTED_EVERY: u64 = 300_000;
 /// A reference whose latest block is older (seconds) may have stalled, and would hide that a feed is late.
 const RECENT_BLOCK: u64 = 30;
 /// A feed that was in time counts as that for this long (milliseconds) while the references refuse requests.
@@ -61,8 +56,7 @@ pub struct OnChain {
     references: Vec<(Endpoint, Option<Endpoint>)>,
     chain: Expected,
     matter: OnChainQuery,
-    /// Recorded balances in millionths.
-    balances: VecDeque<(Mono, i64)>,
+    runway: Runway,
     /// The last values of a feed and their time, if it was not overdue.
     fresh_feed: Option<(Mono, Vec<(Signal, Value)>)>,
 }
@@ -99,7 +93,7 @@ impl OnChain {
     ) -> Self {
         let endpoint = |url: &String| Endpoint::new(client.clone(), Ok(url.clone()), timeout);
         let references = references.iter().map(|of| (endpoint(&of.url), of.rest.as_ref().map(endpoint))).collect();
-        Self { family, references, chain, matter, balances: VecDeque::new(), fresh_feed: None }
+        Self { family, references, chain, matter, runway: Runway::default(), fresh_feed: None }
     }
 
     /// The answer of the first reference that has a recent one, or else the newest.
@@ -192,27 +186,6 @@ impl OnChain {
                 .ok_or(why),
         }
     }
-
-    /// How long the balance lasts at the recent rate of spending. A top-up starts the measurement again.
-    fn runway(&mut self, balance: i64, now: Mono) -> Result<Value, Unknown> {
-        if self.balances.back().is_some_and(|(_, before)| balance > *before) {
-            self.balances.clear();
-        }
-        let due = self.balances.back().is_none_or(|(at, _)| now.since(*at) >= NOTED_EVERY);
-        if due {
-            self.balances.push_back((now, balance));
-        }
-        while self.balances.front().is_some_and(|(at, _)| now.since(*at) > SPENDING) {
-            self.balances.pop_front();
-        }
-        let Some((at, then)) = self.balances.front() else { return Err(Unknown::NotYet) };
-        let (elapsed, spent) = (now.since(*at), then.saturating_sub(balance));
-        if elapsed < LEAST_SPENDING || spent <= 0 {
-            return Err(Unknown::NotYet);
-        }
-        let seconds = i128::from(balance.max(0)) * i128::from(elapsed) * 1000 / i128::from(spent);
-        Ok(Value::Micros(i64::try_from(seconds).unwrap_or(i64::MAX)))
-    }
 }
 
 impl Source for OnChain {
@@ -234,7 +207,10 @@ impl Source for OnChain {
             Ok(values) => {
                 for (signal, value) in values {
                     if let (Signal::WalletBalance, Value::Micros(balance)) = (signal, &value) {
-                        report.put(Signal::WalletRunway, self.runway(*balance, clock.mono()));
+                        report.put(
+                            Signal::WalletRunway,
+                            self.runway.measure(balance.unsigned_abs().into(), clock.mono()),
+                        );
                     }
                     report.set(signal, value);
                 }
@@ -294,16 +270,5 @@ mod tests {
         let matter = OnChainQuery::Wallet { address: "a".into(), denom: String::new(), decimals: 6 };
         let timeout = Duration::from_secs(1);
         OnChain::new(&client, Family::CometBFT, &[], Expected::any(), matter, timeout)
-    }
-
-    #[test]
-    fn runway_follows_the_rate_of_spending() {
-        let mut wallet = wallet();
-        assert_eq!(wallet.runway(100_000_000, Mono(0)), Err(Unknown::NotYet));
-        assert_eq!(wallet.runway(99_000_000, Mono(5 * MINUTE)), Err(Unknown::NotYet), "too early");
-        // A coin in five minutes: 98 coins last for 490 minutes.
-        assert_eq!(wallet.runway(98_000_000, Mono(10 * MINUTE)), Ok(Value::Micros(490 * 60_000_000)));
-        assert_eq!(wallet.runway(500_000_000, Mono(15 * MINUTE)), Err(Unknown::NotYet), "topped up");
-        assert_eq!(wallet.runway(0, Mono(30 * MINUTE)), Ok(Value::Micros(0)));
     }
 }

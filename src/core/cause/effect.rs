@@ -74,7 +74,7 @@ impl Effect {
             S::WalletBalance | S::WalletRunway => EffectKind::LowFunds,
             S::DiskUsedRatio => EffectKind::LowDisk,
             S::MemoryUsedRatio => EffectKind::LowMemory,
-            S::ClientExpiry => EffectKind::ClientExpires,
+            S::ClientExpiry | S::TrustingPeriodUsed => EffectKind::ClientExpires,
             S::FatalExit => EffectKind::Down,
             _ => EffectKind::Fails,
         }
@@ -131,7 +131,7 @@ impl Effect {
             EffectKind::LowFunds => (is, "running out of funds"),
             EffectKind::LowDisk => (is, "running out of disk space"),
             EffectKind::LowMemory => (is, "running out of memory"),
-            EffectKind::ClientExpires => (is, "about to lose a light client"),
+            EffectKind::ClientExpires => (is, "losing a light client"),
             EffectKind::Unobserved => (is, "not known to work"),
             EffectKind::Fails => (does_not, "work"),
         };

@@ -11,6 +11,7 @@ use mainstay_resources::{
 use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
     chain::Chain,
+    health::HealthState,
     pod::PodView,
     policy::{Key, NetworkPlan, Policy, SourceKind},
     signal::{Mono, Signal},
@@ -134,6 +135,34 @@ impl Fleet {
             |(_, node)| matches!(node, Observer::Own(pod, ..) if entry.targets.contains_key(&pod.uid)),
         );
         Some(KeyRequest { keys, nodes: nodes.into_iter().map(|(_, node)| node).take(3).collect() })
+    }
+
+    /// A network of a relayer, and the nodes at which it is read: healthy ones of its namespace, and then the references.
+    /// Validators are left alone, because older `CometBFT` lets consensus wait for a query.
+    pub fn list_chain_nodes<'a>(
+        &'a self,
+        relayer: &'a Key,
+        network: &str,
+    ) -> Option<(&'a NetworkPlan, Vec<Observer<'a>>)> {
+        let plan = &*self.networks.get(network)?.plan;
+        if plan.family != Family::CometBFT || !plan.allowed_namespaces.contains(&relayer.namespace) {
+            return None;
+        }
+        let mut nodes = Vec::new();
+        for (_, entry) in self.in_namespace(&relayer.namespace) {
+            let is_node = entry.policy.network == network && entry.policy.serves_clients();
+            let Some((port, path)) = entry.policy.find_chain_api().filter(|_| is_node) else { continue };
+            let healthy = entry.targets.values().filter(|of| of.state.health().kind == HealthState::Healthy);
+            nodes.extend(healthy.map(|target| Observer::Own(&target.pod, port, path)));
+        }
+        nodes.extend(plan.references.iter().map(|reference| Observer::Reference(&reference.url)));
+        Some((plan, nodes))
+    }
+
+    /// What could not be read of the chains of a relayer.
+    pub fn find_unread_chains(&self, relayer: &Key) -> Option<String> {
+        let mut targets = self.policies.get(relayer)?.targets.values();
+        targets.find_map(|target| target.state.work.role.find_unread_chains()).map(Into::into)
     }
 
     /// How many pods could be asked about the validators of a policy, these among them.

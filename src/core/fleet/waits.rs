@@ -11,7 +11,7 @@ use mainstay_resources::{
 use super::{Fleet, PolicyEntry, TargetEntry, TargetKey};
 use crate::{
     health::HealthState,
-    policy::{Condition, Key, Policy, SourceKind, Trigger},
+    policy::{Condition, Key, Policy, SourceKind, Trigger, reads_ibc},
     signal::{
         Fault, Mono, Signal,
         metrics::{ACTIVE_KEYS, ATTESTATIONS},
@@ -65,11 +65,12 @@ impl TargetEntry {
 
     /// Whether a rule fires that has a short wait.
     pub(super) fn has_short_wait(&self) -> bool {
-        let ShortWaits { hang, attestations, events } = self.state.work.short_waits;
+        let ShortWaits { hang, attestations, events, packets } = self.state.work.short_waits;
         let is_short = |signal| match signal {
             Signal::Reachable => hang.is_some() && self.state.latest_values.fault == Some(Fault::Hung),
             Signal::LastSignedAge => attestations.is_some(),
             Signal::RelayEventsAge => events.is_some(),
+            Signal::RelayBacklogAge => packets,
             _ => false,
         };
         self.has_worked() && self.state.health().firing().filter_map(|finding| finding.signal).any(is_short)
@@ -177,6 +178,9 @@ impl Fleet {
                             && is_due(*wait, Signal::RelayEventsAge)
                     },
                 ),
+                packets: reads_ibc(&policy.sources)
+                    && !policy.written.packet_wait
+                    && target.state.latest_values.rank_of(Signal::RelayBacklogAge) == Some(1),
             }
         };
         // The keys of a client that waits for doppelgangers have no duties.

@@ -112,6 +112,17 @@ impl RuleState {
         };
     }
 
+    /// Lets it fire after this time, if that is sooner.
+    pub fn limit_hold(&mut self, limit: Option<Duration>) {
+        let limit = limit.and_then(|limit| u64::try_from(limit.as_millis()).ok());
+        self.rule = match (limit, self.of_policy.trigger) {
+            (Some(limit), Trigger::For(hold)) if limit < hold => {
+                Arc::new(Rule { trigger: Trigger::For(limit), ..Rule::clone(&self.of_policy) })
+            }
+            _ => Arc::clone(&self.of_policy),
+        };
+    }
+
     /// Its history stays.
     pub fn with(mut self, serving: Serving) -> Self {
         (self.serving, self.hold.only_measures) = (serving, serving.is_judged);

@@ -15,7 +15,7 @@ use crate::{
     chain::NetworkView,
     policy::{Condition, Limit, Policy, Rule},
     signal::{Arrival, LatestValues, Mono, Poll, Progress, Reading, Signal, Unknown},
-    work::{Loss, MissingWork, Proof, RoleWork, ShortWaits},
+    work::{Loss, MissingWork, PACKET_WAIT, Proof, RoleWork, ShortWaits},
 };
 
 /// The observations and the health of one target: one pod uid under one policy.
@@ -82,6 +82,7 @@ impl TargetState {
             match state.rule().name.as_str() {
                 "preset/unsigned" => state.limit_age(waits.attestations),
                 "preset/deaf" => state.limit_age(waits.events),
+                "preset/undelivered" => state.limit_hold(waits.packets.then_some(PACKET_WAIT)),
                 _ => {}
             }
         }

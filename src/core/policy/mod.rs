@@ -15,6 +15,7 @@ mod step;
 mod step_settings;
 pub mod upgrade;
 mod validate;
+mod validate_ibc;
 mod validate_sources;
 mod window;
 pub mod words;
@@ -30,8 +31,9 @@ pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{
-    CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, OP_NODE, Options,
-    Pick, SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER, reads_op_node,
+    CHAINLINK, COMETBFT, CONSENSUS, Call, Conversion, EXECUTION, FAILING_CHECKS, FEED, HERMES, IBC, OP_NODE,
+    Options, PACKET_IS_LATE_AFTER, Pick, SOLANA, SUBSTRATE, SYNC_PROGRESS, Source, SourceKind, WALLET, WEB3SIGNER,
+    reads_ibc, reads_op_node,
 };
 pub use step::Step;
 pub use step_settings::{
@@ -39,6 +41,7 @@ pub use step_settings::{
     ResyncStep, RolloutStep, UpgradeStep, UpstreamStep,
 };
 pub use validate::{Problem, validate};
+pub use validate_ibc::is_channel;
 pub use window::{Window, closed};
 
 use mainstay_resources::{
@@ -109,13 +112,15 @@ pub struct Written {
     pub silence_rule: bool,
     pub head_rules: bool,
     pub signature_rule: bool,
-    /// Whether it has spelled out the rule on answers, signatures or events, if only with the preset's numbers.
+    /// Whether it has spelled out the rule on answers, signatures, events or packets, if only with the preset's numbers.
     #[serde(skip)]
     pub silence_wait: bool,
     #[serde(skip)]
     pub signature_wait: bool,
     #[serde(skip)]
     pub event_wait: bool,
+    #[serde(skip)]
+    pub packet_wait: bool,
     /// `attempts`, `onlyIfHelped` or `newIncidentAfter`.
     pub attempts: bool,
     /// `cooldown` or `backoff`.

@@ -91,7 +91,7 @@ impl SourceKind {
             | Self::Api { port, .. }
             | Self::Work { port, .. }
             | Self::HttpJson { port, .. } => *port = other,
-            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => {}
+            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } | Self::Ibc(_) => {}
         }
         self
     }
@@ -127,7 +127,8 @@ impl SourceKind {
             | Self::HttpJson { .. }
             | Self::Feed { .. }
             | Self::Wallet { .. }
-            | Self::Prometheus { .. } => &[],
+            | Self::Prometheus { .. }
+            | Self::Ibc(_) => &[],
         }
     }
 

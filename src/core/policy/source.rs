@@ -1,6 +1,6 @@
 //! Sources of telemetry, and the signals that each one provides.
 
-use mainstay_resources::policy::{Combine, Exporter, PortName};
+use mainstay_resources::policy::{Combine, Exporter, IbcChain, PortName};
 use serde::{Deserialize, Serialize};
 
 use crate::signal::{Signal, metrics};
@@ -95,6 +95,8 @@ pub enum SourceKind {
         #[serde(default)]
         max_age: u64,
     },
+    /// The chains of a relayer, read once for all targets.
+    Ibc(Vec<IbcChain>),
 }
 
 /// A signal, and its location in an answer.
@@ -270,6 +272,19 @@ pub const FEED: &[Signal] = &[Signal::FeedAge, Signal::FeedOverdue];
 /// Signals from a wallet.
 pub const WALLET: &[Signal] = &[Signal::WalletBalance, Signal::WalletRunway];
 
+/// Signals from the chains of a relayer.
+pub const IBC: &[Signal] = &[
+    Signal::RelayBacklog,
+    Signal::RelayBacklogAge,
+    Signal::ClientExpiry,
+    Signal::TrustingPeriodUsed,
+    Signal::WalletBalance,
+    Signal::WalletRunway,
+];
+
+/// A packet or an acknowledgement that has waited longer (milliseconds) is late: each takes a few blocks.
+pub const PACKET_IS_LATE_AFTER: u64 = 45_000;
+
 /// The number of failing checks of a Chainlink node.
 pub const FAILING_CHECKS: Signal = metrics::FAILING_CHECKS;
 
@@ -324,7 +339,7 @@ impl SourceKind {
             | Self::Api { port, .. }
             | Self::Work { port, .. }
             | Self::HttpJson { port, .. } => Some(port),
-            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } => None,
+            Self::Feed { .. } | Self::Wallet { .. } | Self::Prometheus { .. } | Self::Ibc(_) => None,
         }
     }
 
@@ -342,6 +357,7 @@ impl SourceKind {
             Self::Chainlink(_) => CHAINLINK.into(),
             Self::Feed { .. } => FEED.into(),
             Self::Wallet { .. } => WALLET.into(),
+            Self::Ibc(_) => IBC.into(),
             Self::Scrape { reads, picks, .. } => {
                 let known = reads.map_or(&[][..], metrics::known).iter().map(|metric| metric.signal);
                 let picked = picks.iter().map(|pick| pick.signal);
@@ -374,7 +390,7 @@ impl SourceKind {
 
     /// Whether it is queried once for all targets of a policy instead of polled per target.
     pub const fn is_a_query(&self) -> bool {
-        matches!(self, Self::Prometheus { .. })
+        matches!(self, Self::Prometheus { .. } | Self::Ibc(_))
     }
 
     /// Its name in manifests, metrics and on the command line.
@@ -391,6 +407,7 @@ impl SourceKind {
             Self::Chainlink(_) => "chainlink",
             Self::Feed { .. } => "feed",
             Self::Wallet { .. } => "wallet",
+            Self::Ibc(_) => "ibc",
             Self::Scrape { .. } => "scrape",
             Self::HttpJson { .. } => "httpJson",
             Self::Api { .. } => "api",
@@ -402,6 +419,11 @@ impl SourceKind {
 
 pub fn reads_op_node(sources: &[Source]) -> bool {
     sources.iter().any(|source| matches!(source.kind, SourceKind::OpNode(_)))
+}
+
+/// That source is the first of a policy, so that what the chains show outranks the relayer's own metrics.
+pub fn reads_ibc(sources: &[Source]) -> bool {
+    sources.first().is_some_and(|source| matches!(source.kind, SourceKind::Ibc(_)))
 }
 
 /// Removes duplicates, and keeps the order of first appearance.

@@ -41,6 +41,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let family = chain.family;
     let base = preset(&chain, spec.role);
     let sources = validate_sources::compile(&spec.telemetry, base.sources.clone(), &chain, spec.role)?;
+    super::validate_ibc::check(spec, family)?;
     let base = base.with_sources(spec.role, sources);
     let sources = base.sources;
     let usual_rules: Vec<_> = base.rules.into_iter().map(|(rule, _)| rule).collect();

@@ -51,7 +51,11 @@ pub(super) fn compile(
             .iter()
             .position(|known| known.name == source.name || (is_of_client && known.kind.name() == made.kind.name()))
         {
+            Some(_) if source.ibc.is_some() => {
+                return Err(Problem::new(place, "the preset has a source of this name: name this one ibc"));
+            }
             Some(index) => sources[index] = made,
+            None if source.ibc.is_some() => sources.insert(0, made),
             None => sources.push(made),
         }
     }
@@ -120,6 +124,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
         signals,
         api: _,
         work: _,
+        ibc,
         validators: _,
         every: _,
         timeout: _,
@@ -142,6 +147,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     kinds.extend(hermes.as_ref().map(|_| SourceKind::Hermes(port())));
     kinds.extend(chainlink.as_ref().map(|_| SourceKind::Chainlink(port())));
     kinds.extend(feed.as_ref().map(|of| feed_kind(of, place)).transpose()?);
+    kinds.extend(ibc.as_ref().map(|of| SourceKind::Ibc(of.chains.clone())));
     if let Some(of) = wallet {
         if of.address.is_empty() || !of.address.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
             return Err(Problem::new(format!("{place}.wallet.address"), "letters and digits only"));

@@ -55,6 +55,7 @@ pub(super) fn find(
         silence_wait: has_wait("preset/silent"),
         signature_wait: has_wait("preset/unsigned"),
         event_wait: has_wait("preset/deaf"),
+        packet_wait: has_wait("preset/undelivered"),
         attempts: is_chosen(
             "attempts",
             restart.attempts.is_some() || restart.only_if_helped == Some(false),

@@ -187,6 +187,8 @@ catalogue! {
     DerivationAge = "derivation_age", Seconds;
     /// 1: the replica has signed before, and has no duties now, or those of another key.
     DutiesLost = "duties_lost", Flag;
+    /// The share of its trusting period for which a light client has had no update; from 1 on it is expired or frozen.
+    TrustingPeriodUsed = "trusting_period_used", Ratio;
 }
 
 /// The longest name after `custom/`.

@@ -158,8 +158,11 @@ impl LatestValues {
             });
             self.records[place].take(value, poll, stale_after);
         }
-        self.subjects.retain(|(signal, _)| poll.value(*signal).is_none_or(Result::is_err));
-        self.subjects.extend_from_slice(&poll.reported.subjects);
+        let mut subjects = std::mem::take(&mut self.subjects);
+        let counts = |signal: &Signal| self.rank_of(*signal) == Some(rank);
+        subjects.retain(|(signal, _)| poll.value(*signal).is_none_or(Result::is_err) || !counts(signal));
+        subjects.extend(poll.reported.subjects.iter().filter(|(signal, _)| counts(signal)).cloned());
+        self.subjects = subjects;
         let is_owner = || self.owner(Signal::WalletBalance).is_some_and(|record| record.rank == rank);
         if poll.value(Signal::WalletBalance).is_some_and(Result::is_ok) && is_owner() {
             self.balances = poll.reported.balances.as_slice().into();

@@ -16,6 +16,8 @@ pub struct Reported {
     pub subjects: Vec<(Signal, String)>,
     /// If it has several wallets: the name of each, safe to display, and its balance in millionths of its coin.
     pub balances: Vec<(String, i64)>,
+    /// What could not be read of a relayer's chains, and why.
+    pub unread: Option<String>,
     /// Whether op-node makes blocks, and whether op-conductor decides that.
     pub is_sequencing: Option<bool>,
     pub has_conductor: Option<bool>,

@@ -50,6 +50,7 @@ const fn find_words(signal: Signal) -> Option<(&'static str, &'static str)> {
         S::RelayEventsAge => ("Time without an event", "it has had no event for {}"),
         S::RelayWorkers => ("Packet workers", "its number of packet workers is {}"),
         S::ClientExpiry => ("Light client expires in", "a light client expires in {}"),
+        S::TrustingPeriodUsed => ("Trusting period used", "a light client has used {} of its trusting period"),
         S::WalletBalance => ("Wallet balance", "its wallet has {}"),
         S::WalletRunway => ("Wallet lasts for", "its wallet lasts for {}"),
         S::FeedAge => ("Age of the feed", "its feed was last updated {} ago"),

@@ -26,7 +26,7 @@ pub use judge::{CONFIRMED_AFTER, Fault, Limits, Verdict, judge};
 pub use node::Observed;
 pub use sequencer::Sequencing;
 pub use validator::ValidatorWork;
-pub use waits::{LONGEST_WAIT, RestartFacts, ShortWaits, Wait};
+pub use waits::{LONGEST_WAIT, PACKET_WAIT, RestartFacts, ShortWaits, Wait};
 
 use crate::{
     chain::Chain,
@@ -110,6 +110,11 @@ impl RoleWork {
     /// For a relayer that gets none of the blocks of a chain: how long it may go without events.
     pub fn find_event_wait(&self) -> Option<std::time::Duration> {
         if let Self::Relayer(relayer) = self { relayer.lags.event_wait } else { None }
+    }
+
+    /// For a relayer: what could not be read of its chains.
+    pub fn find_unread_chains(&self) -> Option<&str> {
+        if let Self::Relayer(relayer) = self { relayer.unread.as_deref() } else { None }
     }
 
     /// What the pod loses now.

@@ -19,6 +19,8 @@ const RELAYS_WITHIN: u64 = 90_000;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RelayerWork {
     pub(super) lags: RelayLags,
+    /// What could not be read of its chains.
+    pub(super) unread: Option<String>,
     /// Its backlog and its count of deliveries at the last poll.
     counts: Option<(i128, i128)>,
     delivered_at: Mono,
@@ -35,6 +37,9 @@ impl RelayerWork {
         networks: Networks<'_>,
     ) -> Vec<Poll> {
         let read = |signal| poll.value(signal)?.as_ref().ok()?.micros();
+        if let SourceKind::Ibc(_) = source {
+            self.unread.clone_from(&poll.reported.unread);
+        }
         let mut derived = Vec::from_iter(self.lags.measure(poll, policy, networks));
         let (SourceKind::Scrape { reads: Some(exporter), .. }, Some(backlog)) =
             (source, read(Signal::RelayBacklog))

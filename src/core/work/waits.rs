@@ -19,6 +19,8 @@ const KUBELET_SEEN_WITHIN: Duration = Duration::from_secs(15);
 const SHORTEST_ATTESTATION_PAUSE: Duration = Duration::from_secs(90);
 /// The same for the events of a relayer.
 pub const SHORTEST_EVENT_PAUSE: Duration = Duration::from_secs(60);
+/// For this long a packet has to be late on its chains: a clearing, and the minute that it is given.
+pub const PACKET_WAIT: Duration = Duration::from_secs(100);
 /// Chances are fractions of this.
 const CERTAIN: u64 = 1_000_000_000_000;
 /// How likely it may be that no key of a sound client has a duty in the time that it is given.
@@ -30,6 +32,8 @@ pub struct ShortWaits {
     pub hang: Option<Duration>,
     pub attestations: Option<Duration>,
     pub events: Option<Duration>,
+    /// Whether its chains show which packets wait; see [`PACKET_WAIT`].
+    pub packets: bool,
 }
 
 /// What the restart of one pod costs.

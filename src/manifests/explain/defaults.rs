@@ -114,6 +114,7 @@ pub fn source(source: &Source) -> Value {
         SourceKind::Feed { contract, heartbeat } => {
             json!({"contract": contract, "heartbeat": duration(*heartbeat)})
         }
+        SourceKind::Ibc(chains) => json!({"chains": chains}),
         SourceKind::Wallet { address, denom, decimals } => {
             let mut wallet = json!({"address": address, "decimals": decimals});
             if !denom.is_empty() {

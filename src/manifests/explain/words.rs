@@ -160,7 +160,13 @@ impl Page {
             "a relayer that gets none of a chain's blocks: after 10 of them and 60 s (Hyperlane: 3 min)".into(),
             "its node may pause for a compaction",
         );
-        for (_, text, why) in [hang, attestations, events].into_iter().filter(|(applies, ..)| *applies) {
+        let packets = (
+            has_rule("preset/undelivered", written.packet_wait)
+                && mainstay_core::policy::reads_ibc(&policy.sources),
+            format!("a packet that is late on its chains: after {} s", mainstay_core::work::PACKET_WAIT.as_secs()),
+            "a clearing has had its time by then",
+        );
+        for (_, text, why) in [hang, attestations, events, packets].into_iter().filter(|(applies, ..)| *applies) {
             self.from(&format!("sooner for {text}"), false, why);
         }
     }
@@ -290,6 +296,10 @@ fn asked(kind: &SourceKind) -> String {
         SourceKind::Chainlink(of) => format!("Chainlink health on port {}", port(of)),
         SourceKind::Feed { contract, heartbeat } => {
             format!("feed {contract}, heartbeat {}, through the references,", duration(*heartbeat))
+        }
+        SourceKind::Ibc(chains) => {
+            let ends: usize = chains.iter().map(|chain| chain.channels.len()).sum();
+            format!("IBC on {} chains, with {ends} ends of channels, once for all targets,", chains.len())
         }
         SourceKind::Wallet { address, .. } => format!("wallet {address}, through the references,"),
         SourceKind::Scrape { port: of, path, reads, picks } => {

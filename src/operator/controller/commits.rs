@@ -191,7 +191,7 @@ fn resolve(ctx: &Context, request: KeyRequest<'_>) -> (Vec<String>, Vec<String>)
     (request.keys, request.nodes.iter().filter_map(|node| base_url(ctx, node)).collect())
 }
 
-fn base_url(ctx: &Context, node: &Observer<'_>) -> Option<String> {
+pub(super) fn base_url(ctx: &Context, node: &Observer<'_>) -> Option<String> {
     match *node {
         Observer::Reference(url) => Some(url.trim_end_matches('/').to_owned()),
         Observer::Own(pod, port, path) => ctx.pod_url(pod, port).ok().map(|base| base + path),

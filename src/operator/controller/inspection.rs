@@ -25,6 +25,9 @@ const DOWN_FOR: u64 = 10_000;
 const WHILE_DOWN: u64 = 20_000;
 const WHILE_DUE: u64 = 45_000;
 const AFTER_GROWTH: u64 = 600_000;
+/// Kubernetes notices a lost machine within this time, and a standby waits for that (milliseconds).
+const MACHINE_IS_LOST_WITHIN: u64 = 90_000;
+const WHILE_MACHINE_IS_IN_DOUBT: u64 = 3_000;
 
 /// A node that has halted may have done so before this process began (milliseconds).
 const HALTED_BEFORE: u64 = 24 * 3_600_000;
@@ -75,8 +78,10 @@ fn wanted<'a>(
         let claim = snapshots || is_due || (grows && growths().next().is_some());
         let log =
             is_down && reads_lines && (!target.pod.is_pending() || target.pod.details.failing_init.is_some());
-        let machine = is_down && policy.escalation.r#move.is_some();
+        let may_fail_over = is_down && policy.escalation.standby.is_some() && !target.accepts_connections;
+        let machine = may_fail_over || (is_down && policy.escalation.r#move.is_some());
         let every = match (is_down, is_due) {
+            (true, _) if may_fail_over && down_for < MACHINE_IS_LOST_WITHIN => WHILE_MACHINE_IS_IN_DOUBT,
             (true, _) => WHILE_DOWN,
             (false, true) => WHILE_DUE,
             (false, false) => AFTER_GROWTH,

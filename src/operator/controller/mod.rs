@@ -16,6 +16,7 @@ mod failover;
 mod fleet_metrics;
 mod gauges;
 mod growth_trials;
+mod ibc;
 mod incident_metrics;
 mod inspection;
 mod installation;

@@ -1,4 +1,4 @@
-//! Named Prometheus queries: one task per policy and source, with one query for all targets.
+//! Sources that are read once for all targets, such as named Prometheus queries: one task per policy and source.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -12,7 +12,7 @@ use mainstay_telemetry::{History, ProbeKey, Prometheus, Query};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, disks, running::Running};
+use super::{context::Context, disks, ibc, running::Running};
 use crate::cluster::watch::Key;
 
 const NO_PROMETHEUS: &str = "the operator's configuration has no section `prometheus`";
@@ -46,8 +46,12 @@ impl Queries {
         stop: &CancellationToken,
     ) {
         self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
-            let task = ask(Arc::clone(ctx), self.client.clone(), query, out.clone());
-            tokio::spawn(running.run_until_cancelled_owned(task));
+            let (ctx, out) = (Arc::clone(ctx), out.clone());
+            if let SourceKind::Ibc(_) = query.source.kind {
+                tokio::spawn(running.run_until_cancelled_owned(ibc::watch(ctx, query.policy, query.source, out)));
+            } else {
+                tokio::spawn(running.run_until_cancelled_owned(ask(ctx, self.client.clone(), query, out)));
+            }
         });
         let watched = policies.iter().filter(|_| ctx.config.prometheus.is_some());
         let namespaces: BTreeSet<_> = watched.map(|policy| policy.id.namespace.clone()).collect();

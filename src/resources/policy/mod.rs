@@ -34,8 +34,8 @@ pub use status::{
     Protection, ReplicaRecord, RestartWait, TargetStatus,
 };
 pub use telemetry::{
-    CometBftSource, Exporter, FeedSource, HttpJsonSource, PortName, PortSource, PrometheusSource, ScrapeSource,
-    SolanaSource, TelemetrySource, WalletSource,
+    CometBftSource, Exporter, FeedSource, HttpJsonSource, IbcChain, IbcSource, PortName, PortSource,
+    PrometheusSource, ScrapeSource, SolanaSource, TelemetrySource, WalletSource,
 };
 
 /// Texts that CEL's `duration()` parses without an error. The rule of `Duration` is stricter.

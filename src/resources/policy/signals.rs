@@ -61,6 +61,7 @@ pub const SIGNAL_NAMES: &[&str] = &[
     "l1_head_age",
     "derivation_age",
     "duties_lost",
+    "trusting_period_used",
 ];
 
 /// Signals in seconds, whose thresholds may be written as durations.
@@ -110,6 +111,7 @@ pub const PRESET_RULES: &[&str] = &[
     "undelivered",
     "disconnected",
     "underived",
+    "empty",
     "inactive",
 ];
 

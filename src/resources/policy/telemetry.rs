@@ -9,7 +9,7 @@ use super::SignalSource;
 use crate::{Duration, schema::inline_schema};
 
 /// Fields of a source, of which exactly one is set.
-const KINDS: [&str; 16] = [
+const KINDS: [&str; 17] = [
     "cometbft",
     "execution",
     "consensus",
@@ -26,6 +26,7 @@ const KINDS: [&str; 16] = [
     "prometheus",
     "api",
     "work",
+    "ibc",
 ];
 
 /// One endpoint of each target, or one query. The pod's own status needs no source: it is always observed.
@@ -76,6 +77,8 @@ pub struct TelemetrySource {
     pub api: Option<PortSource>,
     /// The metrics in the `work` of the client. The preset's source of this kind is named `work`.
     pub work: Option<PortSource>,
+    /// The channels, light clients and accounts of an IBC relayer, read from its chains.
+    pub ibc: Option<IbcSource>,
     /// The signals to read, for sources without fixed signals.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 16))]
@@ -180,6 +183,38 @@ pub struct WalletSource {
     /// Number of decimal places of the coin. Default: that of the family (6, 18 or 9).
     #[schemars(range(min = 0, max = 30))]
     pub decimals: Option<i32>,
+}
+
+/// What a relayer serves. It is read at the RPC of the networks' references, and of watched nodes of this namespace.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct IbcSource {
+    /// Its chains.
+    #[schemars(length(min = 1, max = 9))]
+    pub chains: Vec<IbcChain>,
+}
+
+/// One chain of a relayer.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct IbcChain {
+    /// The policy's `network`, or one of its `joins`.
+    #[schemars(length(min = 1, max = 253))]
+    pub network: String,
+    /// Its channels on this chain, such as `transfer/channel-0`. A channel counts if both of its ends are listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(max = 160), pattern(r"^[^/ ]+/channel-[0-9]+$")))]
+    pub channels: Vec<String>,
+    /// The account that pays its fees.
+    #[schemars(length(min = 8, max = 128), pattern(r"^[0-9a-zA-Z]+$"))]
+    pub account: Option<String>,
+    /// The denomination of its fees, such as `uatom`.
+    #[schemars(length(min = 1, max = 128), pattern(r"^[a-zA-Z][a-zA-Z0-9/:._-]*$"))]
+    pub denom: Option<String>,
+    /// With less of `denom`, the account counts as empty. Hermes needs `max_gas` times its gas price. Default: 1.
+    #[schemars(range(min = 0))]
+    pub min_balance: Option<i64>,
 }
 
 /// A page of metrics.

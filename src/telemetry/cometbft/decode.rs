@@ -59,7 +59,7 @@ pub fn status(body: &[u8], chain_id: &str, wall_now: Wall) -> Result<Status, Unk
     read_status(body, &Expected::exactly(chain_id), wall_now).map_err(|error| error.unknown())
 }
 
-pub(super) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
+pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
     let verify = |node_info: &NodeInfo| {
         let chain = excerpt(node_info.network.as_bytes());
         expected.check(&[&chain]).map(|()| chain)

@@ -66,22 +66,30 @@ impl Clients {
     }
 }
 
-/// Other scenarios run beside this one, so `mainstay` sees only its namespace.
-fn follow_readme(scenario: &Scenario) {
+/// Other scenarios run beside this one, so `mainstay` sees only its namespace, and each of the `shared` chains gets a Network of
+/// this scenario's own. Returns what `discover` has printed.
+pub fn follow_readme(scenario: &Scenario, shared: &[&str]) -> String {
     let readme = fs::read_to_string(repository("README.md")).expect("README");
     let commands = readme
         .split("```sh\n")
         .find(|block| block.starts_with("mainstay discover"))
         .and_then(|block| block.split("```").next())
         .expect("commands");
-    let scoped =
-        format!(r#"mainstay() {{ "$0" "$@" -n {} || [[ $1 == status ]]; }}; {commands}"#, scenario.namespace);
+    let (namespace, names) = (&scenario.namespace, shared.join("|"));
+    let rename = format!(r"sed -E '/chainId/!s/\b({names})\b/{namespace}-\1/g'");
+    let commands = if shared.is_empty() {
+        commands.to_owned()
+    } else {
+        commands.replacen("discover >", &format!("discover --all | {rename} >"), 1)
+    };
+    let scoped = format!(r#"mainstay() {{ "$0" "$@" -n {namespace} || [[ $1 == status ]]; }}; {commands}"#);
     let (folder, mut shell) = (tempfile::tempdir().expect("a folder"), Command::new("bash"));
     shell
         .args(["-eo", "pipefail", "-c", &scoped, env!("CARGO_BIN_EXE_mainstay")])
         .current_dir(&folder)
         .env("KUBECONFIG", state().join("kubeconfig"));
     run(&mut shell, None).expect("the commands of README");
+    fs::read_to_string(folder.path().join("policies.yaml")).expect("policies")
 }
 
 /// `file`: one without which the last pod cannot start.
@@ -92,7 +100,7 @@ fn protect_and_break(scenario: &Scenario, sink: &Sink, set: &str, clients: Clien
     clients.wait_until_none_fails();
     let before = list_processes();
     clients.assert_none_fails_during(|| {
-        follow_readme(scenario);
+        follow_readme(scenario, &[]);
         scenario.wait_until_healthy(set, PODS as u64);
         let all: Value =
             ["restart", "reroute", "page"].iter().map(|step| json!({"step": step, "happens": true})).collect();

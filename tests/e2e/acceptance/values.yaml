@@ -8,7 +8,7 @@ jobs:
   claims: [e2e-sibling/mainstay-resync-full-nodes]
 standby:
   enabled: true
-  workloads: [e2e-hermes-standby/hermes, e2e-hermes-standby/standby]
+  workloads: [e2e-hermes-standby/hermes, e2e-hermes-standby/hermes-standby]
 grow: {enabled: true, max: 1Gi}
 memory: {enabled: true, max: 1Gi}
 move: {enabled: true}

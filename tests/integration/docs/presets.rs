@@ -144,12 +144,11 @@ fn describe_rule(rule: &mainstay_core::policy::Rule) -> (u8, String, String) {
 }
 
 /// Only the rules that this source adds.
-fn find_rules_of_op_node() -> Preset {
-    let usual = preset(Family::EthereumExecution, Role::FullNode);
-    let source = Source { kind: SourceKind::OpNode(PortName::Number(9545)), ..usual.sources[0].clone() };
-    let mut rollup = usual.clone().with_sources(Role::FullNode, vec![source]);
-    rollup.rules.retain(|rule| !usual.rules.contains(rule));
-    rollup
+fn find_rules_of(family: Family, role: Role, source: Source) -> Preset {
+    let usual = preset(family, role);
+    let mut adapted = usual.clone().with_sources(role, vec![source]);
+    adapted.rules.retain(|rule| !usual.rules.contains(rule));
+    adapted
 }
 
 #[test]
@@ -159,7 +158,15 @@ fn page_of_presets_is_current() {
         let mut presets = list_presets(role);
         let settings = describe_settings(&presets);
         if matches!(role, Role::FullNode | Role::Validator) {
-            presets.push(("with a source `opNode`".into(), find_rules_of_op_node()));
+            let source = Source::new("rpc", SourceKind::OpNode(PortName::Number(9545)), 5_000, 2_000);
+            presets.push((
+                "with a source `opNode`".into(),
+                find_rules_of(Family::EthereumExecution, Role::FullNode, source),
+            ));
+        }
+        if role == Role::Relayer {
+            let source = Source::new("ibc", SourceKind::Ibc(Vec::new()), 5_000, 2_000);
+            presets.push(("with a source `ibc`".into(), find_rules_of(Family::CometBFT, role, source)));
         }
         write!(page, "\n## {title}\n\n{settings}\n{}", describe_rules(&presets)).expect("a section");
     }

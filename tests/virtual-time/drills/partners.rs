@@ -216,6 +216,13 @@ fn standby_that_fails_like_its_primary_is_paged_and_stays() {
 }
 
 #[test]
+fn standby_relays_within_90_seconds_of_a_lost_machine() {
+    let events = "events: [{fault: machineLost}], expect: repair, for: 6m";
+    let report = run_keeping_the_promises(&format!("{}, {events}", with_standby("")));
+    assert!(report.times.recovery.is_some_and(|seconds| seconds <= 90), "{report:#?}");
+}
+
+#[test]
 fn standby_that_starts_slowly_is_not_paged() {
     let fleet = with_standby("").replace("owner:", "startsIn: 9m, owner:");
     let report =

@@ -29,6 +29,7 @@ mod protection;
 mod questions;
 mod quotes;
 mod recurring_faults;
+mod relayers;
 mod repeated_failovers;
 mod rerouting_times;
 mod restarts;

@@ -20,6 +20,8 @@ const BRIEF: u64 = 60_000;
 const REFUSAL_ADVICE: &str = "check that its beacon node follows the right fork, and that its keys run nowhere else. After \
      a failover, it may refuse until the chain justifies an epoch again. Keep its slashing protection, and give its keys \
      to no other client";
+const CLIENT_ADVICE: &str = "before it expires, update the light client (hermes update client), and check why the relayer \
+     does not. Afterwards, recover it by governance, or take its channels out of the policy";
 const ORACLE_ADVICE: &str =
     "read the pod's log, and check the nodes and data sources that it reads, and its wallet";
 
@@ -51,7 +53,7 @@ const fn find_cause(signal: Signal) -> Option<Cause> {
         S::Outdated => Cause::UpgradeNeeded,
         S::Jailed | S::Tombstoned | S::MissedBlocks | S::MissedRatio | S::Signing | S::DutiesLost => Cause::Key,
         S::WalletBalance | S::WalletRunway => Cause::Wallet,
-        S::ClientExpiry | S::ClockOffset => Cause::Configuration,
+        S::ClientExpiry | S::TrustingPeriodUsed | S::ClockOffset => Cause::Configuration,
         _ => return None,
     })
 }
@@ -65,6 +67,7 @@ const fn find_advice(signal: Signal) -> Option<&'static str> {
         S::DerivationAge => "read the pod's log, and check its L1 node and its L1 beacon node",
         S::BeaconNodes => "repair its beacon nodes, or give it others",
         S::ClientExpiry => "update the light client, and check why the relayer does not",
+        S::TrustingPeriodUsed => CLIENT_ADVICE,
         S::ClockOffset => "check the time synchronisation of its machine",
         _ => return None,
     })

@@ -137,6 +137,7 @@ pub(in crate::plan) const fn repairs(signal: Signal) -> bool {
             | Signal::WalletBalance
             | Signal::WalletRunway
             | Signal::ClientExpiry
+            | Signal::TrustingPeriodUsed
             | Signal::Jailed
             | Signal::Tombstoned
             | Signal::DutiesLost

@@ -38,6 +38,7 @@ const fn is_everybodys(signal: Signal) -> bool {
             | Signal::WalletBalance
             | Signal::WalletRunway
             | Signal::ClientExpiry
+            | Signal::TrustingPeriodUsed
     )
 }
 

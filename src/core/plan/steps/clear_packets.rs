@@ -4,11 +4,12 @@ use mainstay_resources::Action;
 use serde_json::json;
 
 use super::{Situation, StepSpec, Words, request};
-use crate::{signal::Signal, snapshot::TargetSnapshot};
+use crate::{policy::reads_ibc, signal::Signal, snapshot::TargetSnapshot};
 
 /// A packet and its acknowledgement take a few blocks of each chain (milliseconds).
 const WITHIN: u64 = 60_000;
-/// For this long (milliseconds) a rule on the backlog has to breach: one late packet needs no help.
+/// For this long (milliseconds) a rule on the backlog has to breach, unless the chains show it: the relayer's
+/// metrics also count packets that have arrived.
 const BREACHED_FOR: u64 = 15_000;
 
 pub(super) const SPEC: StepSpec = StepSpec {
@@ -48,9 +49,10 @@ fn find_missed_packets(situation: &Situation<'_>, target: &TargetSnapshot) -> Op
     } else {
         &[Signal::RelayBacklog, Signal::RelayBacklogAge]
     };
+    let wait = if reads_ibc(&situation.snapshot.policy.sources) { 0 } else { BREACHED_FOR };
     let found = request::find_breaches(target).find(|finding| {
         finding.signal.is_some_and(|signal| signals.contains(&signal))
-            && situation.now.mono.since(finding.breach_since) >= BREACHED_FOR
+            && situation.now.mono.since(finding.breach_since) >= wait
     });
     found.map(|finding| finding.evidence.clone())
 }

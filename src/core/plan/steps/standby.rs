@@ -8,15 +8,16 @@ use serde_json::json;
 
 use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words};
 use crate::{
-    health::HealthState,
+    health::{Finding, HealthState},
     plan::{
         Facts, Guard, escalation,
         guards::{checks, start},
     },
     pod::{PodView, belongs_to, find_direction},
     policy::Policy,
-    signal::Server,
+    signal::{Server, Signal},
     snapshot::{Blocked, PodFacts, TargetSnapshot},
+    work::PAUSE,
 };
 
 const MINUTE: u64 = 60_000;
@@ -61,7 +62,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     is_left: Some(|facts, record| escalation::has_attempt_left(facts, record, Step::Standby)),
     gives_way: |guard, _| guard == Guard::Standby,
-    trigger: Some(|situation| find_pending(situation).into_iter().chain(find_return(situation)).collect()),
+    trigger: Some(|situation| {
+        [find_pending, find_lost_machine, find_return].iter().flat_map(|find| find(situation)).collect()
+    }),
     moves_the_work: true,
     action: |policy, slot, _| {
         let step = policy.escalation.standby.as_ref()?;
@@ -138,6 +141,22 @@ fn find_pending(situation: &Situation<'_>) -> Vec<Due> {
         let pod = &target.pod;
         let is_late = pod.created.is_some_and(|created| situation.now.server.since(created) + TOLERANCE >= WITHIN);
         (pod.is_pending() && !pod.terminating && is_late).then(|| "its pod has been Pending for 10 minutes".into())
+    })
+}
+
+/// Two relayers for a moment cost only fees, so this does not wait for the rule on answers. A `for` that a user wrote stands.
+fn find_lost_machine(situation: &Situation<'_>) -> Vec<Due> {
+    situation.find_due(|target| {
+        situation.inspected(target, |inspection| &inspection.machine).ok()?.lost_since?;
+        let is_silence = |finding: &Finding| {
+            finding.signal == Some(Signal::Reachable)
+                && !finding.clearing
+                && !finding.intermittent
+                && situation.now.mono.since(finding.breach_since) >= PAUSE
+        };
+        let is_silent = !target.accepts_connections && target.facts.health.findings.iter().any(is_silence);
+        let is_due = is_silent && !target.pod.terminating && !situation.snapshot.policy.written.silence_wait;
+        is_due.then(|| format!("its Kubernetes node {} is not ready, and the pod does not answer", target.node))
     })
 }
 

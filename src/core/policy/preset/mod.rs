@@ -99,6 +99,9 @@ impl Preset {
         if super::reads_op_node(&sources) {
             self.rules.extend(nodes::rollup_rules());
         }
+        if super::reads_ibc(&sources) {
+            others::adapt_to_ibc(&mut self);
+        }
         Self { sources, ..self }
     }
 }
@@ -143,7 +146,9 @@ mod tests {
     #[test]
     fn names_in_the_crd_match_the_rules_of_all_presets() {
         let mut unused: Vec<_> = PRESET_RULES.iter().map(|name| format!("preset/{name}")).collect();
-        for (family, role, preset) in all() {
+        for (family, role, mut preset) in all() {
+            others::adapt_to_ibc(&mut preset);
+            preset.rules.extend(super::preset(family, role).rules);
             for (rule, origin) in preset.rules.iter().chain(&nodes::rollup_rules()) {
                 let known = rule.name.strip_prefix("preset/").is_some_and(|name| PRESET_RULES.contains(&name));
                 assert!(known, "{family:?} {role:?}: {}", rule.name);

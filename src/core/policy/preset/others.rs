@@ -105,6 +105,21 @@ pub(super) fn relayer(family: Family) -> Preset {
     }
 }
 
+/// The chains show whether packets wait, so a relayer without workers is only idle.
+pub(super) fn adapt_to_ibc(preset: &mut Preset) {
+    preset.rules.retain(|(rule, _)| !["preset/idle", "preset/expiring"].contains(&rule.name.as_str()));
+    preset.rules.extend([
+        (
+            rule("empty", Signal::WalletRunway, Condition::Below(ONE), 20 * SECOND).quarantine(),
+            "less than the fee of one transaction: fund the account, a restart does not help",
+        ),
+        (
+            rule("expiring", Signal::TrustingPeriodUsed, Condition::Above(ONE * 3 / 4), 0).quarantine(),
+            "relayers update a light client after at most two thirds; only governance revives an expired one",
+        ),
+    ]);
+}
+
 /// An oracle: a Chainlink node on EVM chains, a Pyth price pusher elsewhere. Its published values are observed by a `feed`
 /// source that the policy adds.
 pub(super) fn oracle(family: Family) -> Preset {

@@ -38,6 +38,7 @@ pub(super) async fn condition(
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let granted: Vec<_> = Right::ALL.into_iter().filter(|right| ctx.fleet().is_granted(*right)).collect();
     let observers = ctx.fleet().count_observers(&key);
+    let unread_chains = ctx.fleet().find_unread_chains(&key);
     let any_answered = has_answered || has_worked;
     let cluster = Cluster {
         decisions,
@@ -48,6 +49,7 @@ pub(super) async fn condition(
         service_obstacle: service_obstacle.as_ref(),
         eviction_obstacle: eviction_obstacle.as_ref(),
         growth_obstacle: growth_obstacle.as_deref(),
+        unread_chains: unread_chains.as_deref(),
         needs: &needs,
         granted: &granted,
         now: now.mono,

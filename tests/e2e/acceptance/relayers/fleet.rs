@@ -3,7 +3,7 @@
 use std::{fs, path::Path, process::Command, time::Duration};
 
 use mainstay_test_support::cluster::{
-    control::{apply_by_force, kubectl, kubectl_with_input, run, state},
+    control::{apply_by_force, kubectl, kubectl_with_input, run, state, wait_for},
     scenario::Scenario,
 };
 use serde_json::{Value, json};
@@ -11,22 +11,31 @@ use serde_json::{Value, json};
 use super::{transfers::Transfers, wallet::Wallet};
 use crate::{
     acceptance::{
-        chains::{DESTINATION, SOURCE},
+        chains::{DESTINATION, SOURCE, start_nodes},
+        readme::follow_readme,
         repeated::Repeated,
-        scenario::{TAINT, join, start_empty},
+        scenario::{TAINT, start_empty},
     },
     chains::hermes::{self, Upstream},
     cluster::sink::Sink,
 };
 
+/// Of a client that Hermes does not update.
+pub const SHORT_TRUST: Duration = Duration::from_secs(16 * 60);
+
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Setup {
     Plain,
-    /// It uses the first chain through `full-0`, one of two nodes with the step `switchUpstream`.
+    WithoutStandby,
+    /// It uses the first chain through a Service of two nodes.
     WithOwnNodes,
     OnSecondMachine,
     /// It does not look for missed packets by itself.
     WithoutClearing,
+    /// Nor does it have metrics.
+    WithoutClearingAndMetrics,
+    /// Its clients have a short trusting period, and only packets update them.
+    WithoutClientUpdates,
     /// It has that instead of a policy.
     OnlyLivenessProbe,
 }
@@ -35,17 +44,20 @@ pub struct Fleet {
     pub scenario: Scenario,
     pub sink: Sink,
     pub transfers: Transfers,
-    /// All that a team would have in Git.
+    pub wallet: Wallet,
+    /// Hermes' own, on both chains.
+    pub account: String,
+    /// The workloads, as a team would have them in Git.
     pub manifests: Vec<Value>,
+    /// What `discover` has printed.
+    pub discovered: String,
 }
 
 impl Fleet {
-    /// Returns when Hermes has relayed one transfer and its `warmUp` is over. The manifests are applied by force every ten seconds.
+    /// Protects it with the commands of README. Returns when Hermes has relayed one transfer and its `warmUp` is over. The
+    /// manifests are applied by force every ten seconds.
     pub fn start(name: &str, setup: Setup) -> (Self, Repeated) {
-        let (mut scenario, sink) = start_empty(name);
-        if setup == Setup::WithOwnNodes {
-            join(&mut scenario, SOURCE, 0, 2);
-        }
+        let (scenario, sink) = start_empty(name);
         let dir = state().join("chains").join(&scenario.namespace).join("hermes");
         let mut upstreams = [SOURCE, DESTINATION].map(|chain| {
             chain.start_once();
@@ -57,71 +69,68 @@ impl Fleet {
                 home: dir.clone(),
             }
         });
+        if setup == Setup::WithOwnNodes {
+            start_nodes(&scenario.namespace, SOURCE.kind, 0, 2, &["--join", SOURCE.name]);
+        }
         let wallet = Wallet(dir.join("wallet"));
         let account = wallet.add_account("relayer", &[SOURCE, DESTINATION]);
         fs::write(dir.join("key_seed.json"), json!({"secret": account["mnemonic"]}).to_string()).expect("a file");
-        hermes::configure(&dir, &upstreams, "0.0.0.0", 3000, 3001);
+        configure(&dir, &upstreams, &[], setup);
         let channels = hermes::open_channel(&dir, &upstreams);
-        let mut fleet =
-            Self { scenario, sink, transfers: Transfers::new(wallet, &channels[0]), manifests: Vec::new() };
-
-        let (scenario, other) = (&fleet.scenario, fleet.other_network());
-        let networks = [(SOURCE, &scenario.namespace), (DESTINATION, &other)];
-        fleet.manifests.extend(networks.map(|(chain, name)| chain.describe_network(name, &scenario.namespace)));
-        let mut needs = Vec::new();
         if setup == Setup::WithOwnNodes {
-            fleet.manifests.extend(upstream_manifests(scenario));
-            apply_by_force(&scenario.namespace, &fleet.manifests);
-            scenario.wait_for_success("full-0", "switchUpstream");
-            upstreams[0].host = scenario.address("upstream");
-            needs.push(json!({"policy": "nodes", "match": "Serving"}));
+            scenario.apply(vec![json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "nodes", "namespace": scenario.namespace},
+                "spec": {"selector": {"role": "full"}, "ports": [{"name": "rpc", "port": 26657}, {"name": "grpc", "port": 9090}]}})]);
+            upstreams[0].host = scenario.address("nodes");
         }
-        configure_pod(&dir, &upstreams, &channels, setup);
-
-        let machine = if setup == Setup::OnSecondMachine { "node2" } else { "node1" };
-        let standby = deployment("standby", "node1", &dir);
-        let mut at_zero = standby.clone();
-        at_zero["spec"]["replicas"] = json!(0);
-        kubectl_with_input(&["create", "-n", &scenario.namespace, "-f", "-"], &at_zero.to_string())
-            .expect("a standby");
-        let spec = json!({"joins": [other], "needs": needs, "notify": ["test"],
-            "remediation": {"clearPackets": {}, "restart": {}, "standby": {"primary": "hermes", "secondary": "standby"}, "page": {}}});
-        let policy = scenario.preset_policy("relayer", "Relayer", &json!({"app": "hermes"}), spec);
-        let (mut primary, has_policy) = (deployment("hermes", machine, &dir), setup != Setup::OnlyLivenessProbe);
-        if !has_policy {
-            primary["spec"]["template"]["spec"]["containers"][0]["livenessProbe"] =
-                json!({"httpGet": {"path": "/metrics", "port": "metrics"}});
-        }
-        fleet.manifests.extend([primary, standby].into_iter().chain(has_policy.then_some(policy)));
-        let (namespace, manifests) = (scenario.namespace.clone(), fleet.manifests.clone());
+        let (transfers, account) = (
+            Transfers::new(wallet.clone(), &channels[0]),
+            account["address"].as_str().expect("an address").into(),
+        );
+        configure(&dir, &upstreams, &channels, setup);
+        let manifests = create_workloads(&scenario, &dir, setup);
+        let mut fleet = Self { scenario, sink, transfers, wallet, account, manifests, discovered: String::new() };
+        let (namespace, manifests) = (fleet.scenario.namespace.clone(), fleet.manifests.clone());
         apply_by_force(&namespace, &manifests);
         let sync = Repeated::start(Duration::from_secs(10), move || apply_by_force(&namespace, &manifests));
-
-        if has_policy {
-            scenario.wait_until_healthy("relayer", 1);
-        }
         fleet.transfers.send();
         fleet.transfers.assert_each_arrives_once(1);
+
+        if setup != Setup::OnlyLivenessProbe {
+            // Hermes shows its wallets a few seconds after its start.
+            SOURCE.wait_for_blocks(8);
+            fleet.discovered = follow_readme(&fleet.scenario, &[SOURCE.name, DESTINATION.name]);
+            println!("{}", fleet.discovered);
+        }
+        if setup == Setup::WithOwnNodes {
+            assert!(fleet.discovered.contains("to the Service full-upstream"));
+            fleet.find_upstream();
+            upstreams[0].host = fleet.scenario.address("full-upstream");
+            configure(&dir, &upstreams, &channels, setup);
+            fleet.scenario.kubectl(&["delete", "pod", &fleet.relayer_pod(), "--grace-period=1"]);
+        }
+        let Self { scenario, sink, .. } = &fleet;
+        if setup != Setup::OnlyLivenessProbe {
+            scenario.wait_until_healthy("hermes", 1);
+        }
         scenario.wait_for_warm_up(&fleet.relayer_pod(), 3);
-        assert_eq!(
-            (scenario.removals(), fleet.sink.received("page")),
-            (Vec::new(), Vec::new()),
-            "before the fault"
-        );
+        assert_eq!((scenario.removals(), sink.received("page")), (Vec::new(), Vec::new()), "before the fault");
         assert_eq!(scenario.journal("hermes"), Vec::<Value>::new(), "a relayer that works needs no step");
         (fleet, sync)
     }
 
-    /// The name of the only pod of the primary workload.
+    fn find_pod(&self, labels: &str) -> String {
+        let list =
+            || self.scenario.kubectl(&["get", "pods", "-l", labels, "-o", "jsonpath={.items[*].metadata.name}"]);
+        wait_for(labels, || Some(list()).filter(|names| !names.is_empty() && !names.contains(' ')))
+    }
+
+    /// The only pod of the primary workload.
     pub fn relayer_pod(&self) -> String {
-        self.scenario.kubectl(&[
-            "get",
-            "pods",
-            "-l",
-            "workload=hermes",
-            "-o",
-            "jsonpath={.items[*].metadata.name}",
-        ])
+        self.find_pod("app=hermes,!standby")
+    }
+
+    pub fn find_upstream(&self) -> String {
+        self.find_pod("mainstay.dev/serving=true")
     }
 
     /// Those of the primary workload and of the standby.
@@ -130,20 +139,16 @@ impl Fleet {
             "get",
             "deployments",
             "hermes",
-            "standby",
+            "hermes-standby",
             "-o",
             "jsonpath={.items[*].spec.replicas}",
         ])
-    }
-
-    fn other_network(&self) -> String {
-        format!("{}-other", self.scenario.namespace)
     }
 }
 
 impl Drop for Fleet {
     fn drop(&mut self) {
-        let (namespace, other) = (&self.scenario.namespace, self.other_network());
+        let namespace = &self.scenario.namespace;
         if std::thread::panicking() {
             eprintln!(
                 "{}",
@@ -151,12 +156,19 @@ impl Drop for Fleet {
             );
         }
         drop(kubectl(&["-n", namespace, "delete", "nhp,deployments", "--all", "--wait=false"]));
-        drop(kubectl(&["delete", "network,networkledger", &other, "--wait=false"]));
+        for chain in [SOURCE, DESTINATION] {
+            drop(kubectl(&[
+                "delete",
+                "network,networkledger",
+                &format!("{namespace}-{}", chain.name),
+                "--wait=false",
+            ]));
+        }
     }
 }
 
 /// Without its filter, Hermes would do the work of those in other scenarios.
-fn configure_pod(dir: &Path, upstreams: &[Upstream; 2], channels: &[String; 2], setup: Setup) {
+fn configure(dir: &Path, upstreams: &[Upstream; 2], channels: &[String], setup: Setup) {
     hermes::configure(dir, upstreams, "0.0.0.0", 3000, 3001);
     let mut config = fs::read_to_string(dir.join("config.toml")).expect("a configuration");
     for (upstream, channel) in upstreams.iter().zip(channels) {
@@ -164,25 +176,41 @@ fn configure_pod(dir: &Path, upstreams: &[Upstream; 2], channels: &[String; 2], 
         let filter = format!("packet_filter = {{ policy = 'allow', list = [['transfer', '{channel}']] }}\n");
         config = config.replace(&id, &(filter + &id));
     }
-    if setup == Setup::WithoutClearing {
+    config = config.replace("price = 0.0,", "price = 0.001,");
+    if matches!(setup, Setup::WithoutClearing | Setup::WithoutClearingAndMetrics) {
         config = config.replace("clear_interval = 100", "clear_interval = 0");
+    }
+    if setup == Setup::WithoutClearingAndMetrics {
+        config = config.replace("[telemetry]\nenabled = true", "[telemetry]\nenabled = false");
+    }
+    if setup == Setup::WithoutClientUpdates {
+        config = config.replace("enabled = true\nrefresh = true", "enabled = false\nrefresh = false");
+        config = config.replace("10days", &format!("{}s", SHORT_TRUST.as_secs()));
     }
     fs::write(dir.join("config.toml"), config).expect("a configuration");
     run(Command::new("chown").args(["-R", "65532"]).arg(dir), None).expect("an owner");
 }
 
-fn upstream_manifests(scenario: &Scenario) -> [Value; 2] {
-    let step = json!({"prefer": [{"statefulset.kubernetes.io/pod-name": "full-0"}]});
-    let spec = json!({"remediation": {"switchUpstream": step, "restart": {}, "page": {}}, "notify": ["test"]});
-    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": "upstream"},
-        "spec": {"selector": {"role": "full", "mainstay.dev/serving": "true"},
-            "ports": [{"name": "rpc", "port": 26657}, {"name": "grpc", "port": 9090}]}});
-    [scenario.preset_policy("nodes", "FullNode", &json!({"role": "full"}), spec), service]
+fn create_workloads(scenario: &Scenario, dir: &Path, setup: Setup) -> Vec<Value> {
+    let machine = if setup == Setup::OnSecondMachine { "node2" } else { "node1" };
+    let mut primary = deployment("hermes", &json!({"app": "hermes"}), machine, dir);
+    if setup == Setup::OnlyLivenessProbe {
+        primary["spec"]["template"]["spec"]["containers"][0]["livenessProbe"] =
+            json!({"httpGet": {"path": "/metrics", "port": "metrics"}});
+    }
+    if setup == Setup::WithoutStandby {
+        return vec![primary];
+    }
+    let standby = deployment("hermes-standby", &json!({"app": "hermes", "standby": "true"}), "node1", dir);
+    let mut at_zero = standby.clone();
+    at_zero["spec"]["replicas"] = json!(0);
+    kubectl_with_input(&["create", "-n", &scenario.namespace, "-f", "-"], &at_zero.to_string())
+        .expect("a standby");
+    vec![primary, standby]
 }
 
 /// With the default grace period, and without `replicas`.
-fn deployment(name: &str, machine: &str, dir: &Path) -> Value {
-    let labels = json!({"app": "hermes", "workload": name});
+fn deployment(name: &str, labels: &Value, machine: &str, dir: &Path) -> Value {
     json!({"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": name},
     "spec": {"selector": {"matchLabels": labels}, "template": {"metadata": {"labels": labels}, "spec": {
         "nodeSelector": {"kubernetes.io/hostname": machine},

@@ -1,18 +1,59 @@
 //! Hermes is restarted, re-routed and failed over while transfers flow, and all manifests are applied by force again and again.
 
 pub mod fleet;
+mod further;
 mod transfers;
 mod wallet;
 
-use mainstay_test_support::cluster::control::{apply_by_force, block, component_pid, pid, refuse_to, wait_for};
+use mainstay_test_support::cluster::{
+    control::{apply_by_force, block, component_pid, now, pid, refuse_to, wait_at_most, wait_for},
+    scenario::PRESET_PATIENCE,
+};
 use serde_json::{Value, json};
 
 use super::{
     chains::SOURCE,
+    repeated::Repeated,
     scenario::{finish, wait_for_second_machine},
 };
 use crate::cluster::failover::frozen::Frozen;
 use fleet::{Fleet, Setup};
+
+/// Only the suite `relayers` has the machine to itself, and so asserts times.
+fn report_time(what: &str, since: i64, most_seconds: i64) {
+    let seconds = (now() - since) / 1_000;
+    println!("{what}: {seconds} s");
+    assert!(seconds <= most_seconds || std::env::var_os("TIMES").is_none(), "{what}: over {most_seconds} s");
+}
+
+/// Hermes gets the event, fails to ask for the packet by gRPC, and does not try again. Returns when it was sent.
+fn make_hermes_drop_a_packet(fleet: &Fleet) -> i64 {
+    let (namespace, relayer) = (&fleet.scenario.namespace, fleet.relayer_pod());
+    // Hermes 1.10 clears only channels that had a packet within 100 blocks.
+    fleet.transfers.send();
+    fleet.transfers.assert_each_arrives_once(2);
+    refuse_to(namespace, &relayer, "9090", true).expect("a packet filter");
+    fleet.transfers.send();
+    let sent_at = now();
+    SOURCE.wait_for_blocks(5);
+    refuse_to(namespace, &relayer, "9090", false).expect("no packet filter");
+    sent_at
+}
+
+fn assert_dropped_packet_is_cleared(name: &str, setup: Setup, is_busy: bool) {
+    let (fleet, sync) = Fleet::start(name, setup);
+    let sent_at = make_hermes_drop_a_packet(&fleet);
+    let flow = is_busy.then(|| fleet.transfers.start_flow());
+    let has_arrived =
+        || fleet.transfers.list_commitments()?.iter().all(|packet| packet["sequence"] != "3").then_some(());
+    wait_at_most("the dropped packet", PRESET_PATIENCE, has_arrived).expect("a delivery");
+    report_time(&format!("{name}: the dropped packet is acknowledged"), sent_at, 120);
+    fleet.scenario.wait_for_success("hermes", "clearPackets");
+
+    fleet.transfers.assert_each_arrives_once(3 + flow.map_or(0, Repeated::stop));
+    sync.stop();
+    finish(&fleet.scenario, &fleet.sink, &[], 0);
+}
 
 #[test]
 #[ignore = "needs `make acceptance`"]
@@ -21,7 +62,7 @@ fn hung_hermes_is_restarted() {
     let (scenario, hung, flow) = (&fleet.scenario, fleet.relayer_pod(), fleet.transfers.start_flow());
 
     scenario.hang(&hung);
-    fleet.transfers.wait_for_new_arrivals();
+    fleet.transfers.wait_for_arrivals(2);
     scenario.wait_for_success("hermes", "restart");
 
     fleet.transfers.assert_each_arrives_once(1 + flow.stop());
@@ -36,41 +77,26 @@ fn hermes_relays_through_another_node_after_a_stall() {
     let (fleet, sync) = Fleet::start("hermes-upstream", Setup::WithOwnNodes);
     let (scenario, connected, flow) = (&fleet.scenario, fleet.relayer_pod(), fleet.transfers.start_flow());
 
-    scenario.stall("full-0");
-    fleet.transfers.wait_for_new_arrivals();
+    let stalled = fleet.find_upstream();
+    let stalled_at = scenario.stall(&stalled);
+    // One more may be in a block that the node has.
+    fleet.transfers.wait_for_arrivals(2);
+    report_time("its node stalls", stalled_at, 45);
     assert_eq!(scenario.removals().len(), 1, "it relays before its node is restarted");
     scenario.wait_for_success("hermes", "restart");
-    scenario.wait_for_success("full-0", "restart");
+    scenario.wait_for_success(&stalled, "restart");
 
-    assert_eq!(
-        scenario.kubectl(&["get", "pods", "-l", "mainstay.dev/serving=true", "-o", "name"]),
-        "pod/full-1\n"
-    );
+    assert_ne!(fleet.find_upstream(), stalled);
     fleet.transfers.assert_each_arrives_once(1 + flow.stop());
     sync.stop();
     assert_eq!(fleet.replicas(), "1 0");
-    finish(scenario, &fleet.sink, &[&connected, "full-0"], 0);
+    finish(scenario, &fleet.sink, &[&connected, &stalled], 0);
 }
 
 #[test]
 #[ignore = "needs `make acceptance`"]
 fn packet_that_hermes_has_dropped_is_cleared() {
-    let (fleet, sync) = Fleet::start("hermes-packets", Setup::WithoutClearing);
-    let (scenario, relayer) = (&fleet.scenario, fleet.relayer_pod());
-
-    // Hermes 1.10 clears only channels that had a packet within 100 blocks. Mainstay ignores a backlog just after an arrival.
-    fleet.transfers.send();
-    SOURCE.wait_for_blocks(30);
-    // It gets the event, fails to ask for the packet by gRPC, and does not try again.
-    refuse_to(&scenario.namespace, &relayer, "9090", true).expect("a packet filter");
-    fleet.transfers.send();
-    SOURCE.wait_for_blocks(5);
-    refuse_to(&scenario.namespace, &relayer, "9090", false).expect("no packet filter");
-    scenario.wait_for_success("hermes", "clearPackets");
-
-    fleet.transfers.assert_each_arrives_once(3);
-    sync.stop();
-    finish(scenario, &fleet.sink, &[], 0);
+    assert_dropped_packet_is_cleared("hermes-packets", Setup::WithoutClearing, false);
 }
 
 #[test]
@@ -83,7 +109,9 @@ fn standby_relays_when_the_machine_is_lost_and_replicas_in_git_are_paged() {
     let hermes = pid(&scenario.namespace, &lost).expect("a process");
     block(&scenario.namespace, &lost, "--dport", "1:65535", true).expect("a packet filter");
     let _machine = [hermes, component_pid("kubelet-2")].map(Frozen::process);
-    fleet.transfers.wait_for_new_arrivals();
+    let lost_at = now();
+    fleet.transfers.wait_for_arrivals(1);
+    report_time("its machine is lost", lost_at, 90);
     scenario.wait_for_success("hermes", "standby");
     fleet.transfers.assert_each_arrives_once(1 + flow.stop());
     sync.stop();

@@ -6,6 +6,7 @@ use mainstay_test_support::cluster::{
     control::{wait_at_most, wait_for},
     scenario::{PRESET_PATIENCE, get_json},
 };
+use serde_json::Value;
 
 use super::wallet::{FIRST_BALANCE, Wallet};
 use crate::acceptance::{
@@ -41,11 +42,20 @@ impl Transfers {
         Repeated::start(Duration::from_secs(8), move || own.send())
     }
 
-    /// Waits until as many have arrived as were sent so far, and two more.
-    pub fn wait_for_new_arrivals(&self) {
-        let wanted = FIRST_BALANCE - self.read_balance(SOURCE) + 2;
-        let have_arrived = || (self.read_balance(DESTINATION) >= wanted).then_some(());
+    /// Waits until all that were sent so far have arrived, and `more`.
+    pub fn wait_for_arrivals(&self, more: usize) {
+        let wanted = self.count_sent() + more;
+        let have_arrived = || (self.count_arrivals() >= wanted).then_some(());
         wait_at_most(&format!("{wanted} transfers"), PRESET_PATIENCE, have_arrived).expect("relayed packets");
+    }
+
+    fn count_sent(&self) -> usize {
+        FIRST_BALANCE - self.read_balance(SOURCE)
+    }
+
+    pub fn list_commitments(&self) -> Option<Vec<Value>> {
+        let path = format!("/ibc/core/channel/v1/channels/{}/ports/transfer/packet_commitments", self.channel);
+        get_json((&SOURCE.address(0), REST), &path)["commitments"].as_array().cloned()
     }
 
     pub fn count_arrivals(&self) -> usize {
@@ -53,11 +63,9 @@ impl Transfers {
     }
 
     pub fn assert_each_arrives_once(&self, sent: usize) {
-        let path = format!("/ibc/core/channel/v1/channels/{}/ports/transfer/packet_commitments", self.channel);
-        let are_done =
-            || get_json((&SOURCE.address(0), REST), &path)["commitments"].as_array()?.is_empty().then_some(());
+        let are_done = || self.list_commitments()?.is_empty().then_some(());
         wait_at_most("the last acknowledgement", PRESET_PATIENCE, are_done).expect("no pending packet");
-        assert_eq!((FIRST_BALANCE - self.read_balance(SOURCE), self.read_balance(DESTINATION)), (sent, sent));
+        assert_eq!((self.count_sent(), self.count_arrivals()), (sent, sent));
     }
 
     fn read_balance(&self, chain: Chain) -> usize {

@@ -28,10 +28,26 @@ impl Wallet {
         let account = self.run(&format!("keys add {name}"));
         let address = account["address"].as_str().expect("an address");
         for chain in chains {
-            let _lock = chain.lock();
-            Self(chain.home()).transact(*chain, &format!("bank send node0 {address} {FIRST_BALANCE}stake"));
+            Self::fund(*chain, address);
         }
         account
+    }
+
+    pub fn fund(chain: Chain, address: &str) {
+        let _lock = chain.lock();
+        Self(chain.home()).transact(chain, &format!("bank send node0 {address} {FIRST_BALANCE}stake"));
+    }
+
+    /// Leaves less than the fee of one transaction.
+    pub fn drain(&self, chain: Chain, name: &str, address: &str) {
+        let path = format!("/cosmos/bank/v1beta1/balances/{address}/by_denom?denom=stake");
+        let read =
+            || get_json((&chain.address(0), 1317), &path)["balance"]["amount"].as_str()?.parse::<usize>().ok();
+        let (amount, other) = (wait_for("a balance", read) - 7, self.run("keys add other"));
+        self.transact(
+            chain,
+            &format!("bank send {name} {} {amount}stake", other["address"].as_str().expect("an address")),
+        );
     }
 
     /// Returns when the transaction is in a block.
