@@ -2,7 +2,7 @@
 apiVersion: mainstay.dev/v1alpha1
 kind: SigningIdentity
 metadata: {name: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a}
-spec: {group: val, namespace: validator, network: demo, window: 20}
+spec: {network: demo, group: val, namespace: validator, window: 20}
 ---
 # All that a signer may do.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -30,11 +30,11 @@ apiVersion: mainstay.dev/v1alpha1
 kind: FailoverGroup
 metadata: {name: val, annotations: {mainstay.dev/replaces: statefulset/val}, namespace: validator}
 spec:
+  network: demo
   automatic: true
   handover: {gate: {}}
   identity: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a
   members: [{name: a, statefulSet: val-a}, {name: b, statefulSet: val-b}]
-  network: demo
   notify: [oncall]
 ---
 # A fault costs a failover and a restart. Only those that do not help count against the budget.
@@ -42,8 +42,8 @@ apiVersion: mainstay.dev/v1alpha1
 kind: NodeHealthPolicy
 metadata: {name: val-members, namespace: validator}
 spec:
-  mode: Enforce
   network: demo
+  mode: Enforce
   notify: [oncall]
   remediation: {restart: {}, failover: {first: true, group: val}, page: {}}
   role: Validator

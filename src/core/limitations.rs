@@ -173,8 +173,8 @@ fn relayed_chains(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
     if let Some(unread) = cluster.unread_chains {
         add(ConditionReason::NoChainData, "spec.telemetry", unread);
     } else if (policy.role, policy.family) == (Role::Relayer, Family::CometBFT) && !reads_ibc(&policy.sources) {
-        let message = "it is judged only by its own metrics, which may hide a stuck packet or an expired client: add the \
-                       source `ibc`, which `mainstay discover --all` prints";
+        let message = "it is judged only by its own metrics, which may hide a stuck packet or an expired client: copy \
+                       the source `ibc` from `mainstay discover --include-existing`";
         add(ConditionReason::NoChainData, "spec.telemetry", message);
     }
 }

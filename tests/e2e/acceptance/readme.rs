@@ -80,7 +80,7 @@ pub fn follow_readme(scenario: &Scenario, shared: &[&str]) -> String {
     let commands = if shared.is_empty() {
         commands.to_owned()
     } else {
-        commands.replacen("discover >", &format!("discover --all | {rename} >"), 1)
+        commands.replacen("discover >", &format!("discover --include-existing | {rename} >"), 1)
     };
     let scoped = format!(r#"mainstay() {{ "$0" "$@" -n {namespace} || [[ $1 == status ]]; }}; {commands}"#);
     let (folder, mut shell) = (tempfile::tempdir().expect("a folder"), Command::new("bash"));

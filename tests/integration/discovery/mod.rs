@@ -8,6 +8,7 @@ mod command;
 mod completeness;
 mod described;
 mod guesses;
+mod relayers;
 mod rest;
 
 use mainstay_discovery::{Inventory, Proposal, examine_without_ports, propose};

@@ -347,3 +347,25 @@ fn each_wallet_is_reported_also_under_a_prefix() {
         assert_eq!(known(&poll, Signal::RelayBacklog), Some(Value::Whole(4)), "{prefix}");
     }
 }
+
+/// As `ibc-telemetry` 0.32.2 has written them, with one stuck and one busy channel.
+#[test]
+fn gauge_that_hermes_shows_once_keeps_its_value_until_its_restart() {
+    let first = include_str!("metrics/hermes-1.13.2-first.txt").to_owned();
+    let later = include_str!("metrics/hermes-1.13.2-later.txt").to_owned();
+    assert!(
+        !later.contains("wallet_balance") && !later.contains(r#"backlog_size{chain="hub-1",channel="channel-0""#)
+    );
+    let poll = last(Exporter::Hermes, &[first.clone(), later.clone(), later.clone()]);
+    assert_eq!(known(&poll, Signal::RelayBacklogAge), Some(Value::Micros(120_000_000)));
+    assert_eq!(poll.reported.subjects[0].1, "channel-0 of chain hub-1");
+    assert_eq!(known(&poll, Signal::WalletBalance), Some(Value::Micros(5_000_000)));
+
+    let delivered = r#"backlog_oldest_sequence{chain="hub-1",channel="channel-0""#;
+    let delivered = first.lines().find(|line| line.starts_with(delivered)).unwrap().replace("} 7", "} 0\n");
+    let restarted = later.replace("} 10\n", "} 1\n");
+    for page in [later.clone() + &delivered, restarted] {
+        let poll = last(Exporter::Hermes, &[first.clone(), later.clone(), page]);
+        assert_eq!(known(&poll, Signal::RelayBacklogAge), Some(Value::Micros(0)));
+    }
+}
