@@ -92,6 +92,15 @@ pub fn limitations(
                        their work, so add a source";
         add(ConditionReason::NoSource, "spec.telemetry", message);
     }
+    if let Some(SourceKind::Ibc(chains)) = policy.sources.first().map(|source| &source.kind)
+        && chains.iter().filter(|chain| !chain.channels.is_empty()).count() < 2
+    {
+        add(
+            ConditionReason::NoChainData,
+            "spec.telemetry",
+            "the source ibc watches no packet: list both ends of a channel, each under its chain",
+        );
+    }
     sizes::check(policy, cluster, &mut add);
     if policy.role == Role::Oracle {
         feed(policy, network, &mut add);

@@ -122,7 +122,7 @@ pub(crate) fn write_needs(
             policy.remark(&format!("it uses {name} among others, so that is no need"));
         } else if needed.workload.namespace != components[user].workload.namespace {
             policy.remark(&format!(
-                "it uses {}/{name}, and needs reach no other namespace",
+                "it uses {}/{name}, and `needs` reach no other namespace",
                 needed.workload.namespace
             ));
         } else if written.len() <= MOST_PARTNERS && written.insert(name) {

@@ -49,10 +49,17 @@ impl Reference {
     }
 }
 
-/// As an item of `references`; `None` if the address has a key.
+/// A workload's own address as an item of `references`. Nobody has chosen to publish it, so it may have no room for a key: no
+/// path, and no long label in its host.
 pub(crate) fn describe_reference(url: &str) -> Option<Value> {
     let Reference { host, url, .. } = Reference::parse(url).ok()?;
-    Some(json!({"name": format!("{host:.56}-1"), "url": url}))
+    let authority = url.split_once("://")?.1;
+    let mut words = authority.split(['.', ':', '-']);
+    let is_plain = !authority.contains('/') && words.all(|word| word.len() < 20 && !looks_like_a_key(word));
+    let has_uuid = authority
+        .split('.')
+        .any(|label| label.len() >= 32 && label.bytes().all(|byte| byte.is_ascii_hexdigit() || byte == b'-'));
+    (is_plain && !has_uuid).then(|| json!({"name": format!("{host:.56}-1"), "url": url}))
 }
 
 /// Unlike the name of a chain, it mixes letters with digits or capitals all along.

@@ -21,6 +21,9 @@ pub(super) fn check(spec: &NodeHealthPolicySpec, family: Family) -> Result<(), P
         if index > 0 {
             return Err(Problem::new(place, "list all chains in one source"));
         }
+        if source.chains.is_empty() {
+            return Err(Problem::new(format!("{place}.chains"), "list at least one chain"));
+        }
         let mut seen = BTreeSet::new();
         for chain in &source.chains {
             let help = if chain.network != spec.network && !spec.joins.contains(&chain.network) {

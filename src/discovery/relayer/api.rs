@@ -3,7 +3,7 @@
 use mainstay_core::client::{Setting, Software};
 use serde_json::Value;
 
-use super::{Relayer, chain::RelayedChain};
+use super::{Relayer, chain::RelayedChain, read_version};
 use crate::{
     Ports, Question,
     container::Port,
@@ -13,8 +13,8 @@ use crate::{
 
 const USUAL_PORT: u16 = 3000;
 const NAMES: [&str; 4] = ["rest", "api", "rest-api", "http-rest"];
-/// The version of the crate `ibc-relayer` in Hermes 1.13.2.
-const DRAINS_GAUGES_FROM: [u64; 3] = [0, 32, 2];
+/// The API reports the crate `ibc-relayer`, whose version is 0.32.2 in Hermes 1.13.2.
+const CRATE_IS_AHEAD_BY: u64 = 19;
 const MOST_CHAINS: usize = 64;
 
 impl Component<'_> {
@@ -60,9 +60,9 @@ impl Component<'_> {
                 .iter()
                 .find(|part| part["name"] == "ibc-relayer")
                 .map_or("", |of| text(&of["version"]));
-            let version: Vec<u64> = version.split(['.', '-', '+']).map_while(|part| part.parse().ok()).collect();
-            let drains_gauges = version[..] >= DRAINS_GAUGES_FROM[..];
-            return Some(Relayer { chains, api: Some(self.workload.name_port(&port)), drains_gauges });
+            let version = version.strip_prefix("0.").and_then(read_version);
+            let release = version.map(|[minor, patch]| [minor.saturating_sub(CRATE_IS_AHEAD_BY), patch]);
+            return Some(Relayer { chains, api: Some(self.workload.name_port(&port)), release });
         }
         None
     }

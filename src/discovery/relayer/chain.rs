@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, net::IpAddr};
 
 use mainstay_core::policy::is_channel;
 use mainstay_telemetry::identify::{Identity, is_chain_id};
-use serde_json::Value;
+use serde_json::{Value, json};
 use toml_edit::{DocumentMut, Item};
 
 use crate::{Inventory, items, pairs::list_hosts, references::describe_reference, text};
@@ -26,6 +26,7 @@ pub(crate) struct RelayedChain {
     /// Hermes offers this when it simulates a transaction, so the account needs as much. `None` if the price is not known.
     pub(super) fee: Option<i64>,
     filter: Value,
+    has_metrics: bool,
 }
 
 /// A `*` stands for any text.
@@ -49,14 +50,18 @@ fn to_json(item: &Item) -> Value {
         return values.iter().map(|value| to_json(&Item::Value(value.clone()))).collect();
     }
     let number = || item.as_integer().map(Value::from).or_else(|| item.as_float().map(Value::from));
-    item.as_str().map(Value::from).or_else(number).unwrap_or_default()
+    item.as_str().map(Value::from).or_else(number).or_else(|| item.as_bool().map(Value::from)).unwrap_or_default()
 }
 
 impl RelayedChain {
     pub(super) fn read_file(file: &str) -> Vec<Self> {
         let document = file.trim_start_matches('\u{feff}').parse::<DocumentMut>().ok();
-        let chains = document.and_then(|document| document.get("chains").map(to_json)).unwrap_or_default();
-        items(&chains).iter().filter_map(Self::read).collect()
+        let config = document.map(|document| to_json(document.as_item())).unwrap_or_default();
+        let mut chains: Vec<_> = items(&config["chains"]).iter().filter_map(Self::read).collect();
+        if config["mode"]["packets"]["enabled"] == false {
+            chains.iter_mut().for_each(Self::relay_nothing);
+        }
+        chains
     }
 
     pub(super) fn read(config: &Value) -> Option<Self> {
@@ -79,12 +84,26 @@ impl RelayedChain {
             denom: price["denom"].as_str().filter(is_denom).map(Into::into),
             fee: fee.map(|fee| format!("{fee:.0}").parse().unwrap_or(i64::MAX)),
             filter: filter.clone(),
+            has_metrics: false,
         };
         chain.add_account(text(&config["fee_granter"]));
         for entry in items(&filter["list"]) {
             chain.add_channel(format!("{}/{}", text(&entry[0]), text(&entry[1])));
         }
         Some(chain)
+    }
+
+    fn relay_nothing(&mut self) {
+        (self.channels, self.filter) = (BTreeSet::new(), json!({"policy": "allow"}));
+    }
+
+    pub(super) fn allows_nothing(&self) -> bool {
+        self.filter["policy"] == "allow" && items(&self.filter["list"]).is_empty()
+    }
+
+    /// Whether it may serve channels that its filter does not name, and nothing has shown which.
+    pub(super) fn may_have_other_channels(&self) -> bool {
+        !self.has_metrics && (self.filter["policy"] != "allow" || self.filter["list"].to_string().contains('*'))
     }
 
     /// The first one stays.
@@ -116,6 +135,11 @@ impl RelayedChain {
 
     pub(super) fn note_metrics(&mut self, metrics: &Identity) {
         let id = self.id.clone();
+        self.has_metrics = true;
+        // Hermes has these series only with `mode.packets`.
+        if metrics.channels.is_empty() {
+            self.channels.clear();
+        }
         for (_, channel) in metrics.channels.iter().filter(|(chain, _)| *chain == id) {
             self.add_channel(channel.clone());
         }

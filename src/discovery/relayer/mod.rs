@@ -21,11 +21,21 @@ pub(crate) struct Relayer {
     pub chains: Vec<RelayedChain>,
     /// The port of its REST API, if Mainstay can reach that.
     api: Option<PortName>,
-    /// Whether it shows a gauge to one scrape only.
-    drains_gauges: bool,
+    /// The minor and the patch number of its release 1.x, if that is known.
+    release: Option<[u64; 2]>,
 }
 
 impl Relayer {
+    /// Whether it shows a gauge to one scrape only.
+    fn drains_gauges(&self) -> bool {
+        self.release >= Some([13, 2])
+    }
+
+    /// The port at which it can be asked to clear its packets.
+    fn find_clearing_port(&self) -> Option<&PortName> {
+        self.api.as_ref().filter(|_| self.release.is_none_or(|release| release >= [7, 0]))
+    }
+
     fn has_channels(&self) -> bool {
         self.chains.iter().filter(|chain| !chain.channels.is_empty()).count() > 1
     }
@@ -39,6 +49,7 @@ pub(crate) fn prepare<'a>(inventory: &Inventory, components: &mut Vec<Component<
         let is_answered = !relayer.chains.is_empty();
         if !is_answered {
             relayer.chains = read_config_file(inventory, component);
+            relayer.release = read_image_tag(component);
             let is_enabled = component.container.settings.find_enabled(&["rest-enabled"]).is_some();
             relayer.api =
                 component.find_hermes_api().filter(|_| is_enabled).map(|port| component.workload.name_port(&port));
@@ -62,6 +73,19 @@ pub(crate) fn prepare<'a>(inventory: &Inventory, components: &mut Vec<Component<
     standbys
 }
 
+fn read_image_tag(component: &Component<'_>) -> Option<[u64; 2]> {
+    let mut containers = list_containers(&component.workload.pod_spec);
+    let image = text(&containers.find(|container| container["name"] == *component.container.name)?["image"]);
+    let tag = image.split('@').next()?.rsplit_once(':')?.1;
+    read_version(tag.trim_start_matches('v').strip_prefix("1.")?)
+}
+
+/// From `13.2` or `13.2-rc1`.
+fn read_version(text: &str) -> Option<[u64; 2]> {
+    let mut numbers = text.split(['.', '-', '+']).map(str::parse);
+    Some([numbers.next()?.ok()?, numbers.next()?.ok()?])
+}
+
 /// The chains in a `ConfigMap` that its container mounts.
 fn read_config_file(inventory: &Inventory, component: &Component<'_>) -> Vec<RelayedChain> {
     let spec = &component.workload.pod_spec;
@@ -79,7 +103,7 @@ pub(crate) fn list_steps(
     standbys: &[&Workload],
     is_upstream: bool,
 ) -> Map<String, Value> {
-    let api = component.relayer.as_ref().and_then(|relayer| relayer.api.as_ref());
+    let api = component.relayer.as_ref().and_then(Relayer::find_clearing_port);
     let steps = [
         ("switchUpstream", is_upstream.then(|| json!({}))),
         ("clearPackets", api.map(|port| json!({"port": port}))),
@@ -94,6 +118,6 @@ impl Component<'_> {
     pub fn find_api_without_metrics(&self) -> Option<&PortName> {
         let relayer = self.relayer.as_ref()?;
         let lacks_metrics = self.answer.is_none() && self.silence.is_some();
-        relayer.api.as_ref().filter(|_| relayer.has_channels() && (relayer.drains_gauges || lacks_metrics))
+        relayer.api.as_ref().filter(|_| relayer.has_channels() && (relayer.drains_gauges() || lacks_metrics))
     }
 }

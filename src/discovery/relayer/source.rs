@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::chain::RelayedChain;
-use crate::{examine::Component, yaml::Resource};
+use crate::{examine::Component, policy::MOST_PARTNERS, yaml::Resource};
 
 /// The limit of one chain.
 const MOST_CHANNELS: usize = 256;
@@ -20,19 +20,24 @@ pub(crate) fn write_source<'a>(
         let id = &chain.id;
         match networks.iter().find(|(known, _)| known == id) {
             Some((_, network)) => chains.push(describe(chain, network, &mut gaps)),
+            None if networks.len() > MOST_PARTNERS => gaps.push(format!("chain {id} is not read: a policy has at most nine networks")),
             None => gaps.push(format!(
-                "chain {id} is not read: a policy has nine networks, each with a node or `references: [{{name: a, url: URL}}]`"
+                "chain {id} is not read, because no node of it was found and its rpc_addr cannot be a reference: give it a \
+                 Network with `references: [{{name: a, url: URL}}]`, and add that to `joins` and to the source `ibc`"
             )),
         }
     }
     if chains.iter().any(|chain| !chain["channels"].is_null() || !chain["account"].is_null()) {
         policy.push_block("telemetry", json!({"name": "ibc", "ibc": {"chains": chains}}));
-    } else {
+    } else if relayer.chains.is_empty() || !relayer.chains.iter().all(RelayedChain::allows_nothing) {
         gaps = vec![
-            "its channels were not found, so only its metrics judge it: add the source `{name: ibc, ibc: {chains: \
-             [{network: NAME, channels: [transfer/channel-0], account: ADDRESS, denom: uatom}, …]}}`"
+            "no API, metrics or valid config.toml showed its channels, so only its metrics judge it: add the source `{name: ibc, \
+             ibc: {chains: [{network: NAME, channels: [PORT/CHANNEL], account: ADDRESS, denom: DENOM, minBalance: FEE}, …]}}`"
                 .into(),
         ];
+    }
+    if relayer.chains.len() == 1 && !relayer.chains[0].channels.is_empty() {
+        gaps.push("only one of its chains was found, so no packet is watched: add the other to `joins` and to the source `ibc`".into());
     }
     gaps.extend(relayer.api.is_none().then(|| {
         "it cannot be asked to clear packets: set `[rest] enabled = true` and `host = '0.0.0.0'`, and declare that port".into()
@@ -42,17 +47,16 @@ pub(crate) fn write_source<'a>(
 
 fn describe(chain: &RelayedChain, network: &str, gaps: &mut Vec<String>) -> Value {
     let mut described = json!({"network": network});
-    match chain.channels.len() {
-        0 => gaps.push(format!(
-            "no channel on {network} was found: add `channels: [transfer/channel-0]` to that chain"
-        )),
-        count => {
-            described["channels"] = chain.channels.iter().take(MOST_CHANNELS).map(String::as_str).collect();
-            gaps.extend(
-                (count > MOST_CHANNELS)
-                    .then(|| format!("only {MOST_CHANNELS} of its {count} channels on {network} are read")),
-            );
-        }
+    let count = chain.channels.len();
+    if count > 0 {
+        described["channels"] = chain.channels.iter().take(MOST_CHANNELS).map(String::as_str).collect();
+    }
+    if count > MOST_CHANNELS {
+        gaps.push(format!("only {MOST_CHANNELS} of its {count} channels on {network} are read"));
+    } else if chain.may_have_other_channels() {
+        gaps.push(format!("its filter does not name all channels on {network}: add each `PORT/CHANNEL` to `channels` of that chain"));
+    } else if count == 0 && !chain.allows_nothing() {
+        gaps.push(format!("no channel on {network} was found: add `channels: [PORT/CHANNEL]` to that chain"));
     }
     match (&chain.account, &chain.denom, chain.fee) {
         // It pays nothing there.

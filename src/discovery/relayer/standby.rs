@@ -10,7 +10,7 @@ fn is_standby_of(standby: &Workload, primary: &Workload) -> bool {
         && (&standby.namespace, &standby.kind) == (&primary.namespace, &primary.kind)
         && can_have_standby(primary)
         && contains_all(&standby.labels, &primary.selected_by)
-        && primary.replicas + standby.replicas <= 1
+        && standby.replicas <= 1
 }
 
 fn can_have_standby(workload: &Workload) -> bool {
@@ -28,7 +28,7 @@ pub(super) fn take_standbys<'a>(components: &mut Vec<Component<'a>>) -> Vec<&'a 
             continue;
         };
         standbys.push(standby.workload);
-        if standby.workload.replicas > 0 {
+        if primary.workload.pods.is_empty() && !standby.workload.pods.is_empty() {
             *primary = Component { workload: primary.workload, ..standby.clone() };
         }
     }
@@ -58,6 +58,7 @@ pub(crate) fn write_standby_commands(policy: &mut Resource, component: &Componen
     let is_plain = |word: &String| word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-.".contains(&byte));
     let selects_copies = policy.object["spec"]["selector"]["matchExpressions"].is_null();
     if component.role.value != Role::Relayer
+        || name.ends_with("-standby")
         || !can_have_standby(workload)
         || !selects_copies
         || ![namespace, name].into_iter().all(is_plain)

@@ -85,11 +85,12 @@ pub(crate) fn describe_upstreams(
             let is_possible =
                 nodes.can_be_rerouted() && nodes.workload.namespace == components[pair.user].workload.namespace;
             let what = if is_possible {
-                "add `switchUpstream: {}` to the steps of"
+                format!("add `switchUpstream: {{}}` to the steps of the policy {policy}")
             } else {
-                "run two pods in its namespace under"
+                "it needs a policy in its own namespace for two or more full nodes, with the step switchUpstream"
+                    .into()
             };
-            return Some(format!("to give it another node when its own fails, {what} the policy {policy}"));
+            return Some(format!("to get another node when its own fails, {what}"));
         }
         let service = find_service(inventory, nodes).map_or_else(|| name_service(policy), Into::into);
         let mut hosts = relayer.chains.iter().filter_map(|chain| chain.host.as_deref()?.split('.').next());

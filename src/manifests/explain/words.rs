@@ -299,7 +299,7 @@ fn asked(kind: &SourceKind) -> String {
         }
         SourceKind::Ibc(chains) => {
             let ends: usize = chains.iter().map(|chain| chain.channels.len()).sum();
-            format!("IBC on {} chains, with {ends} ends of channels, once for all targets,", chains.len())
+            format!("IBC (chains: {}, channel ends: {ends}), once for all targets,", chains.len())
         }
         SourceKind::Wallet { address, .. } => format!("wallet {address}, through the references,"),
         SourceKind::Scrape { port: of, path, reads, picks } => {

@@ -111,9 +111,13 @@ async fn account_is_the_one_that_pays() {
 
 #[tokio::test]
 async fn endpoint_with_a_key_or_on_loopback_is_no_reference() {
-    for url in
-        ["https://rpc.example.org/a1B2c3D4e5F6g7H8", "https://me:secret@rpc.example.org", "http://127.0.0.1:26657"]
-    {
+    for url in [
+        "https://rpc.example.org/a1B2c3D4e5F6g7H8",
+        "https://me:secret@rpc.example.org",
+        "http://127.0.0.1:26657",
+        "https://x.example.org/SECRET0123456789abcdef",
+        "https://0123456789abcdef0123456789abcdef.example.org",
+    ] {
         let printed = ask("0.29.4", json!({"rpc_addr": url})).await.format_yaml();
         assert!(
             !printed.contains(url.rsplit('/').next().unwrap()) && printed.contains("has no references"),
@@ -160,11 +164,43 @@ fn manifests_show_the_upstream_and_the_standby() {
 
         let proposal = guess(
             &(fleet
-                + &describe_workload("Deployment", "hermes-standby", 0, "{app: hermes, standby: 'true'}", hermes)),
+                + &describe_workload("Deployment", "hermes-standby", 1, "{app: hermes, standby: 'true'}", hermes)),
         );
         let policy = find(&proposal, "NodeHealthPolicy", "hermes");
         assert_eq!(policy["selector"], json!({"matchLabels": {"app": "hermes"}}));
         assert_eq!(policy["remediation"]["standby"]["secondary"], "hermes-standby");
         assert_eq!(find(&proposal, "NodeHealthPolicy", "hermes-standby"), Value::Null);
+    }
+}
+
+#[test]
+fn release_and_mode_of_a_manifest_decide_what_is_printed() {
+    let print = |tag: &str, relays: bool| {
+        let chain = |id| {
+            format!(
+                "[[chains]]\nid = '{id}'\nrpc_addr = 'http://{id}:26657'\npacket_filter = {{policy = 'allow', list = [['transfer', 'channel-1'], ['ica*', '*']]}}\n"
+            )
+        };
+        let config = format!(
+            "[mode.packets]\nenabled = {relays}\n[rest]\nenabled = true\nhost = '0.0.0.0'\n{}{}",
+            chain("a-1"),
+            chain("b-1")
+        );
+        let map = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "hermes"}, "data": {"config.toml": config}});
+        let hermes = format!(
+            "{{name: hermes, image: 'hermes:{tag}', command: [hermes, start], volumeMounts: [{{name: config, mountPath: /c}}]}}"
+        );
+        guess(&format!("{map}\n---\n{}", describe_workload("Deployment", "hermes", 1, "{app: hermes}", &hermes)))
+            .format_yaml()
+    };
+    for (tag, relays, expected) in [
+        ("1.10.4", true, [true, true, true, true]),
+        ("v1.13.3", true, [false, true, true, true]),
+        ("1.5.1", true, [true, false, true, true]),
+        ("1.10.4", false, [true, true, false, false]),
+    ] {
+        let printed = print(tag, relays);
+        let words = ["scrape", "clearPackets", "transfer/channel-1", "does not name all channels"];
+        assert_eq!(words.map(|words| printed.contains(words)), expected, "{printed}");
     }
 }

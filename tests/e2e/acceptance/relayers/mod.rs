@@ -79,8 +79,9 @@ fn hermes_relays_through_another_node_after_a_stall() {
 
     let stalled = fleet.find_upstream();
     let stalled_at = scenario.stall(&stalled);
-    // One more may be in a block that the node has.
-    fleet.transfers.wait_for_arrivals(2);
+    // The node may still get the block that is being made.
+    SOURCE.wait_for_blocks(1);
+    fleet.transfers.wait_for_arrivals(1);
     report_time("its node stalls", stalled_at, 45);
     assert_eq!(scenario.removals().len(), 1, "it relays before its node is restarted");
     scenario.wait_for_success("hermes", "restart");
