@@ -103,10 +103,18 @@ impl TargetHealth {
 
     /// Whether the target must be kept as it is, because a restart does not repair it.
     pub fn quarantined(&self) -> bool {
-        // A validator that is close to jail pages, and needs the repair of a present fault all the more.
-        let fails_now =
-            || self.firing().any(|finding| finding.severity == Severity::Critical && !finding.clearing);
-        let gives_way = |finding: &Finding| finding.rule == "preset/missing" && fails_now();
-        self.firing().any(|finding| finding.severity == Severity::Quarantine && !gives_way(finding))
+        self.firing().any(|finding| finding.severity == Severity::Quarantine && !self.gives_way(finding))
+    }
+
+    /// Whether a finding only announces a loss, so that it must not block the repair of a present fault.
+    pub fn gives_way(&self, finding: &Finding) -> bool {
+        let mut faults = self.firing().filter(|fault| fault.severity == Severity::Critical && !fault.clearing);
+        match finding.rule.as_str() {
+            // A validator that is close to jail needs that repair all the more.
+            "preset/missing" => faults.next().is_some(),
+            // They may explain a late packet, but no hang.
+            "preset/poor" | "preset/expiring" => faults.any(|fault| fault.signal == Some(Signal::Reachable)),
+            _ => false,
+        }
     }
 }

@@ -16,10 +16,11 @@ pub(crate) fn write_source<'a>(
 ) -> Vec<String> {
     let Some(relayer) = &component.relayer else { return Vec::new() };
     let (networks, mut chains, mut gaps): (Vec<_>, _, _) = (networks.collect(), Vec::new(), Vec::new());
+    let mut lacks = Vec::new();
     for chain in &relayer.chains {
         let id = &chain.id;
         match networks.iter().find(|(known, _)| known == id) {
-            Some((_, network)) => chains.push(describe(chain, network, &mut gaps)),
+            Some((_, network)) => chains.push(describe(chain, network, &mut lacks)),
             None if networks.len() > MOST_PARTNERS => gaps.push(format!("chain {id} is not read: a policy has at most nine networks")),
             None => gaps.push(format!(
                 "chain {id} is not read, because no node of it was found and its rpc_addr cannot be a reference: give it a \
@@ -27,17 +28,20 @@ pub(crate) fn write_source<'a>(
             )),
         }
     }
-    if chains.iter().any(|chain| !chain["channels"].is_null() || !chain["account"].is_null()) {
+    let count = |field: &str| chains.iter().filter(|chain| !chain[field].is_null()).count();
+    if count("channels") > 1 || count("account") > 0 {
+        gaps.extend(
+            (count("channels") == 1)
+                .then(|| "no packet is watched: list the other end of each channel in the source `ibc`".into()),
+        );
+        gaps.extend(lacks);
         policy.push_block("telemetry", json!({"name": "ibc", "ibc": {"chains": chains}}));
     } else if relayer.chains.is_empty() || !relayer.chains.iter().all(RelayedChain::allows_nothing) {
-        gaps = vec![
-            "no API, metrics or valid config.toml showed its channels, so only its metrics judge it: add the source `{name: ibc, \
+        gaps.extend([
+            "no API, metrics or valid config.toml showed both ends of a channel, so only its metrics judge it: add the source `{name: ibc, \
              ibc: {chains: [{network: NAME, channels: [PORT/CHANNEL], account: ADDRESS, denom: DENOM, minBalance: FEE}, …]}}`"
                 .into(),
-        ];
-    }
-    if relayer.chains.len() == 1 && !relayer.chains[0].channels.is_empty() {
-        gaps.push("only one of its chains was found, so no packet is watched: add the other to `joins` and to the source `ibc`".into());
+        ]);
     }
     gaps.extend(relayer.api.is_none().then(|| {
         "it cannot be asked to clear packets: set `[rest] enabled = true` and `host = '0.0.0.0'`, and declare that port".into()

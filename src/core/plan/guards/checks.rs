@@ -123,7 +123,8 @@ pub(crate) fn cause(facts: &Facts<'_>) -> Option<Blocked> {
     if let Some(known) = known.filter(|_| !facts.target.by_hand) {
         return Blocked::because(format!("{known}; a restart cannot repair this"));
     }
-    let mut firing = facts.target.health.findings.iter().filter(|finding| finding.firing);
+    let health = &facts.target.health;
+    let mut firing = health.findings.iter().filter(|finding| finding.firing && !health.gives_way(finding));
     let found = firing.find(|finding| finding.signal.is_some_and(|signal| !repairs(signal)))?;
     Blocked::because(format!("{}; a restart cannot repair this", found.evidence))
 }

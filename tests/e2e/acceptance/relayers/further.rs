@@ -19,7 +19,8 @@ use crate::acceptance::{chains::DESTINATION, scenario::finish};
 const MINUTE: Duration = Duration::from_secs(60);
 
 fn wait_for_page(fleet: &Fleet, words: &str, most: Duration) -> Value {
-    let find = || fleet.sink.received("page").into_iter().find(|page| page.to_string().contains(words));
+    let fits = |page: &Value| page["state"] == "firing" && page.to_string().contains(words);
+    let find = || fleet.sink.received("page").into_iter().rfind(fits);
     let page = wait_at_most(&format!("a page with {words:?}"), most, find).expect("a page");
     println!("{page:#}");
     page
@@ -101,7 +102,8 @@ fn client_is_paged_before_its_expiry_and_an_expired_one_at_once() {
     let policies = fleet.discovered.replace("Observe", "Enforce").replacen("{name: hermes,", "{name: again,", 1);
     mainstay_test_support::cluster::control::apply(&policies).expect("a policy");
     let applied_at = now();
-    wait_for_page(&fleet, "which has expired", PRESET_PATIENCE);
+    let page = wait_for_page(&fleet, "/again.", PRESET_PATIENCE);
+    assert!(page["text"].as_str().is_some_and(|text| text.contains("which has expired")));
     report_time("the page for an expired client", applied_at, 45);
     sync.stop();
     finish(scenario, &fleet.sink, &[], 2);

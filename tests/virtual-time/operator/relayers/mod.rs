@@ -217,6 +217,20 @@ async fn client_is_paged_days_before_its_expiry_and_an_expired_one_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn expiring_client_does_not_keep_a_hung_relayer_from_its_restart() {
+    let relayer = Relayer::plain().await;
+    relayer.chains.state().client_age = Some(TRUSTING_PERIOD * 8 / 10);
+    sleep(60 * MINUTE).await;
+    relayer.assert_paged_with("which expires in").await;
+    let hung_at = relayer.scenario.elapsed();
+    relayer.scenario.hang(POD);
+    relayer.assert_step_after("restart", hung_at, 20..45).await;
+    sleep(30 * MINUTE).await;
+    relayer.scenario.assert_removed(&[POD]);
+    relayer.scenario.assert_alerts(1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn restart_of_mainstay_forgets_no_stuck_packet_also_on_a_pruned_node() {
     for kept_blocks in [u64::MAX, 100] {
         let mut relayer = Relayer::start(1, metrics(), |chains| chains.kept_blocks = kept_blocks).await;
