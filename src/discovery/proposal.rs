@@ -175,6 +175,12 @@ pub fn propose(
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
         advice.changes.extend(gaps);
+        if component.relayer.is_some() && !network.has_head() && !chains[at].1.starts_with(UNKNOWN_CHAIN) {
+            let line = "`references: [{name: a, url: URL}]`";
+            advice
+                .changes
+                .push(format!("Network/{} has no references, so it cannot be read: add {line}", network.name));
+        }
         advice.changes.extend(relayer::describe_upstreams(inventory, own_pairs, &components, &names));
         advice.changes.iter().for_each(|change| policy.remark(change));
         relayer::write_standby_commands(&mut policy, component, &standbys);
@@ -271,8 +277,12 @@ fn name_networks<'a>(
         let component = &components[at];
         if let Some(relayed) = relayed {
             let is_neighbour = |other: &usize| {
-                let other = &components[*other];
-                other.workload.namespace == component.workload.namespace && other.serves_rpc()
+                let (other, own) = (&components[*other], component.workload.namespace.as_str());
+                let namespace = relayed.host.as_deref().map(|host| host.split('.').nth(1).unwrap_or(own));
+                // As a reference, a validator would vote on its own head.
+                let may_be_endpoint =
+                    other.role.value == Role::Validator && namespace == Some(&other.workload.namespace);
+                may_be_endpoint || (other.workload.namespace == own && other.serves_rpc())
             };
             if !network.members.iter().any(is_neighbour) {
                 network.of_relayer = network.of_relayer.take().or_else(|| relayed.reference.clone());

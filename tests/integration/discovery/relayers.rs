@@ -143,7 +143,7 @@ fn manifests_show_the_upstream_and_the_standby() {
     for config in [config.to_owned(), format!("\u{feff}{}", config.replace('\n', "\r\n"))] {
         let fleet = [
             format!("{}\n---\n", json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "hermes"}, "data": {"config.toml": config}})),
-            describe_workload("StatefulSet", "hub", 2, "{app: hub}", node),
+            describe_workload("StatefulSet", "hub", 2, "{app: hub, role: fullnode}", node),
             describe_workload("Deployment", "hermes", 1, "{app: hermes}", hermes),
         ]
         .concat();
@@ -153,7 +153,7 @@ fn manifests_show_the_upstream_and_the_standby() {
         assert_eq!(find(&proposal, "NodeHealthPolicy", "hub")["remediation"]["switchUpstream"], json!({}));
         assert_eq!(
             find(&proposal, "Service", "hub-upstream")["selector"],
-            json!({"app": "hub", "mainstay.dev/serving": "true"})
+            json!({"app": "hub", "role": "fullnode", "mainstay.dev/serving": "true"})
         );
         assert_eq!(find(&proposal, "Network", "zone-1")["references"][0]["url"], "http://zone.chain.svc:26657");
         assert_eq!(find_chains(&proposal)[1]["channels"], json!(["transfer/channel-2"]));
@@ -161,6 +161,9 @@ fn manifests_show_the_upstream_and_the_standby() {
             printed.contains("to the Service hub-upstream") && printed.contains("patch nhp hermes"),
             "{printed}"
         );
+
+        let of_validators = guess(&fleet.replace("fullnode", "validator"));
+        assert_eq!(find(&of_validators, "Network", "hub-1")["references"], Value::Null);
 
         let proposal = guess(
             &(fleet
