@@ -102,22 +102,9 @@ pub fn propose(
     let selectors: Vec<_> = components.iter().map(select).collect();
     let upstreams = relayer::choose_upstreams(&mut pairs, &components, &watched);
 
-    let mut used = BTreeMap::<&Chain, BTreeSet<&str>>::new();
-    for (at, component) in
-        components.iter().enumerate().filter(|(at, _)| selectors[*at].is_some() && watched[*at].is_none())
-    {
-        for chain in list_joined(component, &chains[at], &networks).into_iter().chain([&chains[at]]) {
-            used.entry(chain).or_default().insert(&component.workload.namespace);
-        }
-    }
-    // A Network that is printed again must not lock out the namespaces that were not looked at.
-    for (chain, namespaces) in used.iter_mut().filter(|_| options.includes_existing) {
-        let stored = inventory
-            .list("Network", "")
-            .iter()
-            .filter(|stored| stored["metadata"]["name"] == networks[*chain].name);
-        namespaces.extend(stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text));
-    }
+    let with_policies = (0..components.len()).filter(|at| selectors[*at].is_some() && watched[*at].is_none());
+    let stored = if options.includes_existing { inventory.list("Network", "") } else { &[] };
+    let used = list_namespaces(with_policies.map(|at| (&components[at], &chains[at])), &networks, stored);
     let printed: Vec<_> = used.keys().filter(|chain| networks[*chain].existing.is_none()).collect();
     let printed_names: Vec<_> = printed
         .iter()
@@ -128,16 +115,8 @@ pub fn propose(
     let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new() };
     let mut objects = BTreeMap::new();
     for (chain, namespaces) in &used {
-        objects.insert(
-            *chain,
-            proposal.add_network(
-                chain,
-                &networks[*chain],
-                namespaces,
-                (inventory, &components),
-                references.remove(chain).unwrap_or_default(),
-            ),
-        );
+        let (network, own) = (&networks[*chain], references.remove(chain).unwrap_or_default());
+        objects.insert(*chain, proposal.add_network(chain, network, namespaces, (inventory, &components), own));
     }
 
     let mut service_names = BTreeMap::new();
@@ -174,13 +153,7 @@ pub fn propose(
             &predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
-        advice.changes.extend(gaps);
-        if component.relayer.is_some() && !network.has_head() && !chains[at].1.starts_with(UNKNOWN_CHAIN) {
-            let line = "`references: [{name: a, url: URL}]`";
-            advice
-                .changes
-                .push(format!("Network/{} has no references, so it cannot be read: add {line}", network.name));
-        }
+        advice.changes.extend(gaps.into_iter().chain(describe_unread_network(component, network, &chains[at])));
         advice.changes.extend(relayer::describe_upstreams(inventory, own_pairs, &components, &names));
         advice.changes.iter().for_each(|change| policy.remark(change));
         relayer::write_standby_commands(&mut policy, component, &standbys);
@@ -200,6 +173,32 @@ pub fn propose(
         }
     }
     Ok(proposal)
+}
+
+/// Of each chain, those of the components that use it. A Network that is printed again must not lock out the namespaces that
+/// were not looked at, so those of `stored` stay.
+fn list_namespaces<'a>(
+    components: impl Iterator<Item = (&'a Component<'a>, &'a Chain)>,
+    networks: &'a BTreeMap<Chain, Network<'_>>,
+    stored: &'a [Value],
+) -> BTreeMap<&'a Chain, BTreeSet<&'a str>> {
+    let mut used = BTreeMap::<&Chain, BTreeSet<&str>>::new();
+    for (component, own) in components {
+        for chain in list_joined(component, own, networks).into_iter().chain([own]) {
+            used.entry(chain).or_default().insert(&component.workload.namespace);
+        }
+    }
+    for (chain, namespaces) in &mut used {
+        let stored = stored.iter().filter(|stored| stored["metadata"]["name"] == networks[*chain].name);
+        namespaces.extend(stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text));
+    }
+    used
+}
+
+fn describe_unread_network(component: &Component<'_>, network: &Network<'_>, (_, id): &Chain) -> Option<String> {
+    let is_unread = component.relayer.is_some() && !network.has_head() && !id.starts_with(UNKNOWN_CHAIN);
+    let line = "`references: [{name: a, url: URL}]`";
+    is_unread.then(|| format!("Network/{} has no references, so it cannot be read: add {line}", network.name))
 }
 
 /// The policy that watches it already.

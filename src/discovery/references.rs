@@ -49,7 +49,7 @@ impl Reference {
     }
 }
 
-/// A workload's own address as an item of `references`. Nobody has chosen to publish it, so it may have no room for a key: no
+/// A workload's own address as an item of `references`. Its owner has not chosen to publish it, so it may have no room for a key: no
 /// path, and no long label in its host.
 pub(crate) fn describe_reference(url: &str) -> Option<Value> {
     let Reference { host, url, .. } = Reference::parse(url).ok()?;

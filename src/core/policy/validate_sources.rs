@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 
 use mainstay_resources::{
     Duration, Family,
-    policy::{Exporter, FeedSource, HttpJsonSource, PortName, Role, SignalSource, TelemetrySource, ValueUnit},
+    policy::{
+        Exporter, FeedSource, HttpJsonSource, PortName, Role, SignalSource, TelemetrySource, ValueUnit,
+        WalletSource,
+    },
 };
 
 use super::{Call, Conversion, Options, Pick, Problem, Source, SourceKind};
@@ -148,23 +151,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
     kinds.extend(chainlink.as_ref().map(|_| SourceKind::Chainlink(port())));
     kinds.extend(feed.as_ref().map(|of| feed_kind(of, place)).transpose()?);
     kinds.extend(ibc.as_ref().map(|of| SourceKind::Ibc(of.chains.clone())));
-    if let Some(of) = wallet {
-        if of.address.is_empty() || !of.address.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
-            return Err(Problem::new(format!("{place}.wallet.address"), "letters and digits only"));
-        }
-        if family == Family::CometBFT && of.denom.is_none() {
-            return Err(Problem::new(format!("{place}.wallet.denom"), "name the coin, such as uatom"));
-        }
-        let decimals = of.decimals.map_or(Ok(decimals(family)), u32::try_from);
-        kinds.push(SourceKind::Wallet {
-            address: of.address.clone(),
-            denom: of.denom.clone().unwrap_or_default(),
-            decimals: decimals
-                .ok()
-                .filter(|decimals| *decimals <= 30)
-                .ok_or_else(|| Problem::new(format!("{place}.wallet.decimals"), "write 0 to 30"))?,
-        });
-    }
+    kinds.extend(wallet.as_ref().map(|of| wallet_kind(of, family, place)).transpose()?);
     if let Some(of) = scrape {
         let picks = picks()?;
         kinds.push(SourceKind::Scrape {
@@ -216,6 +203,24 @@ fn feed_kind(FeedSource { contract, heartbeat }: &FeedSource, place: &str) -> Re
         return Err(Problem::new(format!("{place}.feed.contract"), "write 0x and 40 hexadecimal digits"));
     }
     Ok(SourceKind::Feed { contract: contract.clone(), heartbeat: heartbeat.as_millis() })
+}
+
+fn wallet_kind(of: &WalletSource, family: Family, place: &str) -> Result<SourceKind, Problem> {
+    if of.address.is_empty() || !of.address.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        return Err(Problem::new(format!("{place}.wallet.address"), "letters and digits only"));
+    }
+    if family == Family::CometBFT && of.denom.is_none() {
+        return Err(Problem::new(format!("{place}.wallet.denom"), "name the coin, such as uatom"));
+    }
+    let decimals = of.decimals.map_or(Ok(decimals(family)), u32::try_from);
+    Ok(SourceKind::Wallet {
+        address: of.address.clone(),
+        denom: of.denom.clone().unwrap_or_default(),
+        decimals: decimals
+            .ok()
+            .filter(|decimals| *decimals <= 30)
+            .ok_or_else(|| Problem::new(format!("{place}.wallet.decimals"), "write 0 to 30"))?,
+    })
 }
 
 fn op_node_kind(port: PortName, family: Family, place: &str) -> Result<SourceKind, Problem> {

@@ -17,6 +17,8 @@ use crate::{
 
 /// Events and blocks are compared over this time (milliseconds).
 const PERIOD: u64 = 20_000;
+/// Two polls of the slowest reference (milliseconds).
+const HEAD_STANDS_AFTER: u64 = 60_000;
 /// An hour of the presets' polls. A longer lag is understated.
 const MOST_HEADS: usize = 720;
 /// No ordinary block of a `CometBFT` chain takes longer than this (milliseconds) and five block times.
@@ -135,6 +137,8 @@ impl ChainLag {
         let begun = self.counted.filter(|begun| begun.events <= events).unwrap_or(at_the_head);
         let (new_events, new_blocks) = (events - begun.events, head.saturating_sub(begun.head));
         let height = begun.height.saturating_add(new_events);
+        // One stalled node of two holds the network's head, and a relayer that still gets events is ahead of that.
+        self.has_kept_up |= new_blocks == 0 && new_events >= 3 && now.since(begun.at) >= HEAD_STANDS_AFTER;
         if now.since(begun.at) < PERIOD || new_blocks < 3 {
             self.counted = Some(begun);
             return height;

@@ -9,7 +9,7 @@ use mainstay_core::{policy::PACKET_IS_LATE_AFTER, signal::Mono};
 
 use super::question::{Answer, Question};
 
-/// A packet from before this time (milliseconds) is taken for one that nobody can deliver.
+/// A packet from before this time (milliseconds) is taken for undeliverable.
 const OLD_AFTER: u64 = 3_600_000;
 /// How far back the first round looks (milliseconds), as far as the node has not pruned its state. The last dates the packets.
 const LOOK_BACK: [u64; 3] = [OLD_AFTER, 480_000, 60_000];

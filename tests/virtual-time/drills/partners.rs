@@ -216,6 +216,15 @@ fn standby_that_fails_like_its_primary_is_paged_and_stays() {
 }
 
 #[test]
+fn stalled_upstream_of_two_without_references_delays_no_repair() {
+    let fleet = with_upstream_on("network: {family: CometBFT, references: 0}", "");
+    let events =
+        "events: [{fault: stalled, at: 1m, targets: [nodes-0], endedBy: [restart]}], expect: repair, for: 12m";
+    let report = run(&format!("{fleet}, {events}"));
+    assert_eq!((report.outcome, report.restarts, report.times.page), (Outcome::Repaired, 2, None), "{report:#?}");
+}
+
+#[test]
 fn standby_relays_within_90_seconds_of_a_lost_machine() {
     let events = "events: [{fault: machineLost}], expect: repair, for: 6m";
     let report = run_keeping_the_promises(&format!("{}, {events}", with_standby("")));

@@ -34,8 +34,8 @@ pub enum Setup {
     WithoutClearing,
     /// Nor does it have metrics.
     WithoutClearingAndMetrics,
-    /// Its clients have a short trusting period, and only packets update them.
-    WithoutClientUpdates,
+    /// Its clients have a short trusting period.
+    WithShortTrust,
     /// It has that instead of a policy.
     OnlyLivenessProbe,
 }
@@ -176,6 +176,8 @@ fn configure(dir: &Path, upstreams: &[Upstream; 2], channels: &[String], setup: 
         let filter = format!("packet_filter = {{ policy = 'allow', list = [['transfer', '{channel}']] }}\n");
         config = config.replace(&id, &(filter + &id));
     }
+    // It would also update the clients of other scenarios, whatever its filter says.
+    config = config.replace("enabled = true\nrefresh = true", "enabled = false\nrefresh = false");
     config = config.replace("price = 0.0,", "price = 0.001,");
     if matches!(setup, Setup::WithoutClearing | Setup::WithoutClearingAndMetrics) {
         config = config.replace("clear_interval = 100", "clear_interval = 0");
@@ -183,8 +185,7 @@ fn configure(dir: &Path, upstreams: &[Upstream; 2], channels: &[String], setup: 
     if setup == Setup::WithoutClearingAndMetrics {
         config = config.replace("[telemetry]\nenabled = true", "[telemetry]\nenabled = false");
     }
-    if setup == Setup::WithoutClientUpdates {
-        config = config.replace("enabled = true\nrefresh = true", "enabled = false\nrefresh = false");
+    if setup == Setup::WithShortTrust {
         config = config.replace("10days", &format!("{}s", SHORT_TRUST.as_secs()));
     }
     fs::write(dir.join("config.toml"), config).expect("a configuration");

@@ -92,7 +92,7 @@ fn empty_wallet_is_paged_and_gets_no_restart() {
 #[test]
 #[ignore = "needs `make suite NAME=relayers`"]
 fn client_is_paged_before_its_expiry_and_an_expired_one_at_once() {
-    let (fleet, sync) = Fleet::start("hermes-client", Setup::WithoutClientUpdates);
+    let (fleet, sync) = Fleet::start("hermes-client", Setup::WithShortTrust);
     let scenario = &fleet.scenario;
     wait_for_page(&fleet, "which expires in", SHORT_TRUST);
     sleep(SHORT_TRUST / 4 + MINUTE);

@@ -1,5 +1,7 @@
 //! Two chains with channels between them, which answer the queries of ibc-go, and a relayer's effect on them.
 
+#![allow(clippy::unwrap_used)]
+
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard},
