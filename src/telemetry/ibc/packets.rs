@@ -217,7 +217,7 @@ impl Packets {
     fn end_round(&mut self, moved: [u64; 2], now: Mono) {
         let (last, before) = self.last_round.replace((now, moved)).unwrap_or((now, moved));
         let time = moved[0].saturating_sub(before[0]).min(moved[1].saturating_sub(before[1]));
-        // Without later traffic, an undeliverable packet cannot be told from a relayer that has stopped.
+        // Without later traffic, an undeliverable packet looks like a relayer that has stopped.
         let completed = self.completed;
         self.tracked.retain(|sequence, packet| {
             if packet.seen_at <= last {

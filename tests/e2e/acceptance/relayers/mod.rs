@@ -83,6 +83,7 @@ fn hermes_relays_through_another_node_after_a_stall() {
     SOURCE.wait_for_blocks(1);
     fleet.transfers.wait_for_arrivals(1);
     report_time("its node stalls", stalled_at, 45);
+    fleet.transfers.wait_for_arrivals(2);
     assert_eq!(scenario.removals().len(), 1, "it relays before its node is restarted");
     scenario.wait_for_success("hermes", "restart");
     scenario.wait_for_success(&stalled, "restart");
@@ -113,6 +114,7 @@ fn standby_relays_when_the_machine_is_lost_and_replicas_in_git_are_paged() {
     let lost_at = now();
     fleet.transfers.wait_for_arrivals(1);
     report_time("its machine is lost", lost_at, 90);
+    fleet.transfers.wait_for_arrivals(2);
     scenario.wait_for_success("hermes", "standby");
     fleet.transfers.assert_each_arrives_once(1 + flow.stop());
     sync.stop();
