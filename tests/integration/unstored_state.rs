@@ -47,7 +47,7 @@ const STATES: &[State] = &[
     State {
         file: "fleet/mod.rs",
         name: "PolicyEntry",
-        stored: "watched_since unwatched_since expected_duties idle_clients between_pods signers memory_kills records former_releases",
+        stored: "watched_since unwatched_since expected_duties idle_clients between_pods signers memory_kills records former_releases late_packet",
         derived: "policy voting only_follows since is_resumed head pods confirmed_at proposals templates",
         parts: "answers targets history signatures",
         lost: &[

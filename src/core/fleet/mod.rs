@@ -200,6 +200,7 @@ struct PolicyEntry {
     memory_kills: BTreeMap<String, Vec<Server>>,
     /// By the name of their pods.
     records: BTreeMap<String, ReplicaRecord>,
+    late_packet: Option<mainstay_resources::policy::LatePacket>,
     templates: rollouts::Templates,
     former_releases: former_releases::FormerReleases,
 }
@@ -514,8 +515,10 @@ impl TargetEntry {
                 history.changes.entry(slot.into_owned()).or_default().note(after, now);
             }
         }
-        if let Some(since) = self.state.healthy_since() {
+        if after == HealthState::Healthy {
             self.healthy_at = now;
+        }
+        if let Some(since) = self.state.sound_since() {
             let health = &mut history.health[self.slot];
             // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
             // otherwise the incident of a node on a lossy network would never end.

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use mainstay_resources::policy::{
-    NodeHealthPolicyStatus, PolicyHistory, Role, StoredBreach, StoredLosses, StoredPod, StoredReplica,
+    LatePacket, NodeHealthPolicyStatus, PolicyHistory, Role, StoredBreach, StoredLosses, StoredPod, StoredReplica,
 };
 
 use super::{
@@ -51,6 +51,7 @@ impl Fleet {
             if status.observed_generation != Some(entry.policy.generation) {
                 history.replicas.iter_mut().flat_map(|of| &mut of.pod).for_each(|pod| pod.answered_at = None);
             }
+            entry.late_packet = history.late_packet.take();
             entry.resume(&history, status, now);
             if let Some((network, height)) =
                 self.networks.get_mut(&entry.policy.network).zip(history.slow_block_after)
@@ -112,8 +113,14 @@ impl Fleet {
             watched_since: times.store(entry.watched_since),
             replicas: replicas.take(MOST_REPLICAS).collect(),
             slow_block_after: chain.paused_at().map(u64::cast_signed),
+            late_packet: entry.late_packet.clone(),
             ..PolicyHistory::default()
         })
+    }
+
+    /// `None` until the stored history of the policy has been read.
+    pub fn late_packet(&mut self, key: &Key) -> Option<&mut Option<LatePacket>> {
+        self.policies.get_mut(key).filter(|entry| entry.is_resumed).map(|entry| &mut entry.late_packet)
     }
 }
 

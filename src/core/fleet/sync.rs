@@ -123,6 +123,7 @@ impl Fleet {
                             since: now,
                             watched_since: now,
                             unwatched_since: now,
+                            late_packet: None,
                             is_resumed: false,
                             answers: PolicyAnswers::default(),
                             polled_sources: super::PolledSources::default(),

@@ -13,6 +13,14 @@ impl Fleet {
         self.observe_pod(key, &|pod| if kept { is_kept(pod) } else { pod.replaces(slot, former) }, now)
     }
 
+    /// The successor of a hung pod, once it has answered for `clear` and lacks only what no step can give it.
+    pub fn find_answering_successor(&self, key: &Key, slot: &str, former: &str, now: Mono) -> Option<String> {
+        let entry = self.policies.get(key)?;
+        let target = entry.targets.values().find(|target| target.pod.replaces(slot, former))?;
+        let since = target.state.sound_since().filter(|_| target.state.health().needs_only_its_owner())?;
+        (now.since(since) >= entry.policy.clear_for()).then(|| target.pod.name.clone())
+    }
+
     /// Observes the first pod of a policy that fits.
     pub fn observe_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Observation {
         let Some(entry) = self.policies.get(key) else {

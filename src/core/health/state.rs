@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::signal::{Mono, Signal};
 
+/// The rules about a wallet or a light client. The pod still has its other chains to serve.
+const OF_ONE_CHAIN: [&str; 3] = ["preset/poor", "preset/empty", "preset/expiring"];
+
 /// The health of a target.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -106,15 +109,25 @@ impl TargetHealth {
         self.firing().any(|finding| finding.severity == Severity::Quarantine && !self.gives_way(finding))
     }
 
-    /// Whether a finding only announces a loss, so that it must not block the repair of a present fault.
+    /// Whether a finding only announces a loss, or is about one chain, so that it must not block the repair of another fault.
     pub fn gives_way(&self, finding: &Finding) -> bool {
         let mut faults = self.firing().filter(|fault| fault.severity == Severity::Critical && !fault.clearing);
         match finding.rule.as_str() {
             // A validator that is close to jail needs that repair all the more.
             "preset/missing" => faults.next().is_some(),
             // They may explain a late packet, but no hang.
-            "preset/poor" | "preset/expiring" => faults.any(|fault| fault.signal == Some(Signal::Reachable)),
+            rule if OF_ONE_CHAIN.contains(&rule) => faults.any(|fault| fault.signal == Some(Signal::Reachable)),
             _ => false,
         }
+    }
+
+    /// Whether all that is wrong is a wallet or a light client, with the late packets that an empty wallet explains.
+    pub fn needs_only_its_owner(&self) -> bool {
+        let has_no_funds = self.firing().any(|finding| finding.rule == "preset/empty");
+        let is_for_the_owner = |finding: &Finding| {
+            OF_ONE_CHAIN.contains(&finding.rule.as_str())
+                || (has_no_funds && finding.signal == Some(Signal::RelayBacklogAge))
+        };
+        self.kind == HealthState::Unhealthy && self.critical().all(is_for_the_owner)
     }
 }

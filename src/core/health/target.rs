@@ -183,6 +183,16 @@ impl TargetState {
         (self.health.kind == HealthState::Healthy).then_some(self.health.since)
     }
 
+    /// Since when it has been healthy, or has answered with nothing to repair but what only its owner can.
+    pub fn sound_since(&self) -> Option<Mono> {
+        self.healthy_since().or_else(|| {
+            let silence = self.work.history.list(crate::work::Loss::Answers).next_back();
+            let since = silence.map_or(Mono(0), |span| span.until).max(self.work.history.pod_since);
+            let answers = self.latest_values.last_known(Signal::Reachable).any(|last| last.micros > 0);
+            (answers && self.health.needs_only_its_owner()).then_some(since.max(self.health.since))
+        })
+    }
+
     /// The current reading of a signal. Derived signals are computed, and an unconfirmed missing answer is unknown.
     pub fn read(&self, signal: Signal, view: &NetworkView, now: Mono) -> Reading {
         super::rule::read(signal, &self.latest_values, view, now)

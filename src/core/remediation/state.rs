@@ -171,6 +171,8 @@ pub enum Progress {
 /// the order after a failover.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Observation {
+    /// This pod no longer hangs, and stays unhealthy for a reason that no step can end.
+    Answers(String),
     /// The replacement has been healthy for `lasted` milliseconds, by samples newer than the action, and its head has risen.
     Healthy {
         /// The name of the replacement, or of the new active signer.

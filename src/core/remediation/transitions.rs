@@ -332,6 +332,10 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
         Observation::Failed(why) => end(Phase::Failed, failure, why, true),
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         // Healthy too late, or unknown: it is not proven that the step helped.
+        Observation::Answers(pod) => {
+            let message = format!("{pod} answers again, and still needs funds or an update of its light client");
+            end(Phase::Succeeded, RemediationReason::Healthy, message, true)
+        }
         Observation::Healthy { .. } if over => end(
             Phase::Failed,
             RemediationReason::Unverified,
@@ -354,7 +358,9 @@ fn confirmed(
     over: bool,
 ) -> (State, Effect) {
     match observation {
-        Observation::Healthy { pod, .. } => end(Phase::Succeeded, success, message(&pod), true),
+        Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
+            end(Phase::Succeeded, success, message(&pod), true)
+        }
         Observation::Failed(why) => end(Phase::Failed, RemediationReason::NotConfirmed, why, true),
         Observation::NotYet(why) | Observation::Unknown(why) if over => {
             end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
@@ -368,7 +374,7 @@ fn confirmed(
 /// The result of a failover. The health of the target does not matter, because it no longer signs.
 fn handed_over(deadline: i64, observation: Observation, over: bool) -> (State, Effect) {
     match observation {
-        Observation::Healthy { pod, .. } => {
+        Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
             end(Phase::Succeeded, RemediationReason::HandedOver, format!("{pod} is the active signer"), true)
         }
         Observation::Failed(why) => end(Phase::Failed, RemediationReason::OrderRefused, why, true),

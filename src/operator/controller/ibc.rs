@@ -37,6 +37,9 @@ pub(super) async fn watch(
     };
     let report = async {
         loop {
+            if let Some(stored) = ctx.fleet().late_packet(&policy) {
+                relayer.lock().unwrap_or_else(PoisonError::into_inner).exchange_late_packet(stored);
+            }
             let poll =
                 relayer.lock().unwrap_or_else(PoisonError::into_inner).report(ctx.clock.mono(), ctx.clock.wall());
             let pods = ctx.fleet().pods_of(&policy);

@@ -29,6 +29,20 @@ pub struct PolicyHistory {
     /// The replicas that the condition `Recurring` names.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recurring: Vec<String>,
+    /// The late packet that has waited longest for a relayer.
+    pub late_packet: Option<LatePacket>,
+}
+
+/// A packet, by the end of the channel that has sent it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", default)]
+pub struct LatePacket {
+    /// The name of the Network.
+    pub network: String,
+    /// With its port, as in `transfer/channel-0`.
+    pub channel: String,
+    /// Its sequence number.
+    pub sequence: i64,
 }
 
 /// The past of one replica.

@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, QuorumGuard, Schedule, Storm, Window};
 pub use history::{
-    PolicyHistory, StoredAge, StoredBreach, StoredCounter, StoredHead, StoredKey, StoredLag, StoredLosses,
-    StoredOutage, StoredPod, StoredReplica,
+    LatePacket, PolicyHistory, StoredAge, StoredBreach, StoredCounter, StoredHead, StoredKey, StoredLag,
+    StoredLosses, StoredOutage, StoredPod, StoredReplica,
 };
 pub use needs::{Matching, Need};
 pub use releases::{Rollout, Upgrade};

@@ -27,6 +27,8 @@ pub(super) struct Packets {
     tracked: BTreeMap<u64, Packet>,
     /// The highest sequence that is known to be completed.
     completed: u64,
+    /// One that an earlier process has found late, until the first round has taken it up.
+    resumed: Option<u64>,
     /// The end of the last round, and for how long each chain had made blocks by then.
     last_round: Option<(Mono, [u64; 2])>,
 }
@@ -117,7 +119,10 @@ impl Packets {
                 self.next = next;
                 self.check_commitments()
             }
-            (Step::LookBack(place), _, answer) => self.note_past(place, &answer, now),
+            (Step::LookBack(place), _, answer) => self.note_past(place, &answer, now).or_else(|| {
+                self.take_up_resumed(now);
+                self.check_commitments()
+            }),
             (Step::Commitments, Question::Commitments(_, asked), Answer::Sequences(committed)) => {
                 self.note_commitments(asked, &committed)
             }
@@ -154,18 +159,32 @@ impl Packets {
         }
     }
 
+    /// However old it is, it does not count as undeliverable.
+    pub const fn resume(&mut self, sequence: u64) {
+        self.resumed = Some(sequence);
+    }
+
+    /// The packets after it show whether the channel is served.
+    fn take_up_resumed(&mut self, now: Mono) {
+        let Some(sequence) = self.resumed.take().filter(|sequence| *sequence < self.next) else { return };
+        let tracked_from = self.tracked.keys().next().copied().unwrap_or(self.next);
+        self.track(sequence..tracked_from, now);
+        let waited = LOOK_BACK[LOOK_BACK.len() - 1];
+        self.tracked.insert(sequence, Packet { seen_at: now, stage: Stage::Sent, waited });
+    }
+
     fn check_commitments(&self) -> Option<Step> {
         (!self.tracked.is_empty()).then_some(Step::Commitments)
     }
 
-    /// The past shows a new process what the one before knew.
+    /// The past shows a new process what the one before knew. Returns the next look back, if one is left.
     fn note_past(&mut self, place: usize, answer: &Answer, now: Mono) -> Option<Step> {
         const LAST: usize = LOOK_BACK.len() - 1;
         let then = match answer {
             Answer::Sequence(then) => *then,
             Answer::NotFound => 1,
             _ if place < LAST => return Some(Step::LookBack(place + 1)),
-            _ => return self.check_commitments(),
+            _ => return None,
         };
         if self.tracked.is_empty() {
             self.track(then..self.next, now);
@@ -174,7 +193,7 @@ impl Packets {
             return Some(Step::LookBack(LAST));
         }
         self.tracked.range_mut(..then).for_each(|(_, packet)| packet.waited = LOOK_BACK[LAST]);
-        self.check_commitments()
+        None
     }
 
     fn note_commitments(&mut self, asked: &[u64], committed: &[u64]) -> Option<Step> {

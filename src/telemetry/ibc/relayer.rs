@@ -2,8 +2,11 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::signal::{Mono, Unknown, Value, Wall};
-use mainstay_resources::policy::IbcChain;
+use mainstay_core::{
+    policy::PACKET_IS_LATE_AFTER,
+    signal::{Mono, Unknown, Value, Wall},
+};
+use mainstay_resources::policy::{IbcChain, LatePacket};
 
 use super::{
     messages::ClientState,
@@ -133,6 +136,27 @@ impl Relayer {
             ends.extend(chain.channels.iter().map(end));
         }
         Self { chains, ends, clients: Vec::new(), places: BTreeMap::new(), every, began: now }
+    }
+
+    /// Takes over the packet that an earlier process has stored, and from then on replaces it by the present one.
+    pub fn exchange_late_packet(&mut self, stored: &mut Option<LatePacket>) {
+        let chains = &self.chains;
+        if let Some(LatePacket { network, channel, sequence }) = stored
+            && let Some(end) =
+                self.ends.iter_mut().find(|end| (&chains[end.chain].network, &end.channel) == (network, channel))
+            && end.packets.read_at().is_none()
+        {
+            return end.packets.resume(sequence.unsigned_abs());
+        }
+        let waiting = self.ends.iter().filter_map(|end| Some((end.packets.find_longest()?, end)));
+        let longest = waiting.max_by_key(|(longest, _)| *longest);
+        *stored = longest.filter(|(longest, _)| longest.waited > PACKET_IS_LATE_AFTER).map(|(longest, end)| {
+            LatePacket {
+                network: chains[end.chain].network.clone(),
+                channel: end.channel.clone(),
+                sequence: longest.sequence.0.cast_signed(),
+            }
+        });
     }
 
     /// The other end, if the source lists it.

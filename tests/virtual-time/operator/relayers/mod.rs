@@ -217,17 +217,48 @@ async fn client_is_paged_days_before_its_expiry_and_an_expired_one_at_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn expiring_client_does_not_keep_a_hung_relayer_from_its_restart() {
-    let relayer = Relayer::plain().await;
-    relayer.chains.state().client_age = Some(TRUSTING_PERIOD * 8 / 10);
-    sleep(60 * MINUTE).await;
-    relayer.assert_paged_with("which expires in").await;
-    let hung_at = relayer.scenario.elapsed();
-    relayer.scenario.hang(POD);
-    relayer.assert_step_after("restart", hung_at, 20..45).await;
-    sleep(30 * MINUTE).await;
-    relayer.scenario.assert_removed(&[POD]);
-    relayer.scenario.assert_alerts(1);
+async fn page_about_a_wallet_or_a_client_keeps_no_hang_from_its_restart() {
+    let expire = |chains: &mut chains::State| chains.client_age = Some(TRUSTING_PERIOD * 8 / 10);
+    let empty = |chains: &mut chains::State| {
+        chains.balance = 9_999;
+        chains.send(0);
+    };
+    for (prepare, words) in [(expire as fn(&mut _), "which expires in"), (empty, "and needs 10000")] {
+        let relayer = Relayer::plain().await;
+        prepare(&mut relayer.chains.state());
+        sleep(60 * MINUTE).await;
+        relayer.assert_paged_with(words).await;
+        for hangs in 1..=3 {
+            relayer.scenario.hang(POD);
+            sleep(45 * SECOND).await;
+            assert_eq!(
+                relayer.scenario.steps(POD).iter().filter(|step| *step == "restart").count(),
+                hangs,
+                "{}",
+                relayer.scenario.describe()
+            );
+            sleep(15 * MINUTE).await;
+        }
+        let steps = relayer.scenario.remediations(POD);
+        let mut restarts = steps.iter().filter(|of| of["spec"]["action"]["restart"].is_object());
+        assert!(restarts.all(|restart| outcome(restart).0 == "Succeeded"), "{}", relayer.scenario.describe());
+        assert!(!relayer.has_announced_recovery(), "{}", relayer.scenario.describe());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn restart_of_mainstay_ends_no_page_about_a_packet_that_has_waited_for_hours() {
+    for kept_blocks in [u64::MAX, 100] {
+        let mut relayer = Relayer::start(1, metrics(), |chains| chains.kept_blocks = kept_blocks).await;
+        relayer.chains.state().send(0);
+        sleep(70 * MINUTE).await;
+        relayer.scenario.operators[0].kill();
+        relayer.scenario.start_operator();
+        sleep(15 * MINUTE).await;
+        assert!(!relayer.has_announced_recovery(), "{}", relayer.scenario.describe());
+        relayer.chains.state().relay();
+        relayer.scenario.wait_for_page("resolved").await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

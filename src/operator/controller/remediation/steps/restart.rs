@@ -4,6 +4,7 @@ use mainstay_core::{
     plan::steps::acted_at,
     policy::SourceKind,
     remediation::{Observation, Outcome},
+    signal::Signal,
     snapshot::Pace,
 };
 use mainstay_resources::{
@@ -47,9 +48,20 @@ impl Perform for Restart {
             (Some(_), Some(name)) => {
                 Observation::NotYet(format!("the kubelet has not restarted the container {name} yet"))
             }
-            _ => running.observe_health(false),
+            _ => find_end_of_hang(running).map_or_else(|| running.observe_health(false), Observation::Answers),
         }
     }
+}
+
+/// An empty wallet or an old light client keeps a relayer unhealthy, although its restart has done all that it could.
+fn find_end_of_hang(running: &RunningRemediation<'_>) -> Option<String> {
+    let (spec, key, fleet) = (&running.object.spec, running.policy_key(), running.ctx.fleet());
+    let pod =
+        fleet.find_answering_successor(&key, &spec.target.slot, &spec.target.uid, running.ctx.clock.mono())?;
+    drop(fleet);
+    let policy = running.snapshot()?.policy;
+    let mut silences = policy.rules.iter().filter(|rule| rule.signal == Signal::Reachable);
+    silences.any(|rule| spec.rules.contains(&rule.name)).then_some(pod)
 }
 
 /// The restart follows in any case: it is enough if the client has no such blocks.
