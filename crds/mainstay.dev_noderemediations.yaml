@@ -89,6 +89,19 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      rollout:
+                        description: If it is a part of a rollout.
+                        properties:
+                          hasFailed:
+                            description: Whether the target has that revision, and has failed with it. Otherwise it gets it next.
+                            type: boolean
+                          revision:
+                            description: The revision of the target's template.
+                            maxLength: 253
+                            type: string
+                        required:
+                        - revision
+                        type: object
                       within:
                         description: Time from the order to the takeover by another member.
                         maxLength: 10

@@ -45,7 +45,7 @@ spec:
   network: demo
   mode: Enforce
   notify: [oncall]
-  remediation: {restart: {}, failover: {first: true, group: val}, page: {}}
+  remediation: {restart: {}, failover: {first: true, group: val}, page: {}, rollout: {}, upgrade: {}}
   role: Validator
   selector: {matchLabels: {mainstay.dev/signer: val}}
   telemetry: [{name: rpc, cometbft: {port: 26657}}]
@@ -65,7 +65,7 @@ kind: ServiceAccount
 metadata: {name: val-a, namespace: validator}
 automountServiceAccountToken: false
 ---
-# After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot.
+# Mainstay rolls out a change: the standby first, then a switch. Never restore mainstay-state from a snapshot.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: val-a, namespace: validator}
@@ -160,7 +160,7 @@ kind: ServiceAccount
 metadata: {name: val-b, namespace: validator}
 automountServiceAccountToken: false
 ---
-# After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot.
+# Mainstay rolls out a change: the standby first, then a switch. Never restore mainstay-state from a snapshot.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata: {name: val-b, namespace: validator}

@@ -1,6 +1,6 @@
 //! `mainstay prepare`: the init container that replaces the data of a node when the step `resync` orders it.
 //!
-//! It lets the node start unless its data are half moved. Its termination message says how an order has ended, and
+//! It lets the node start unless its data are half moved, or its signing state is lost. Its termination message says how an order has ended, and
 //! whether the next would work.
 
 mod assessment;
@@ -15,6 +15,7 @@ mod replacement;
 mod report;
 mod room;
 mod signing;
+mod signing_state;
 mod sqlite;
 mod state_sync;
 mod survey;
@@ -140,9 +141,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     }
     let (_lock, order) = (record::lock(&args.home), find_order(args));
     let id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
-    let ended = change_volume(args, order.as_ref());
-    let failure =
-        ended.as_ref().map_or_else(|error| Some(format!("the data are half moved: {error}")), Clone::clone);
+    let ended = change_volume(args, order.as_ref())
+        .map_err(|error| io::Error::other(format!("the data are half moved: {error}")))
+        .and_then(|failure| signing_state::check_before_start(args).map(|()| failure));
+    let failure = ended.as_ref().map_or_else(|error| Some(error.to_string()), Clone::clone);
     match (&order, &failure) {
         (Some(order), Some(why)) => warn(&format!("{} has failed: {why}", order.method)),
         (Some(order), None) => drop(print(&format!("{} is done\n", order.method))),
@@ -177,7 +179,7 @@ fn change_volume(args: &Args, order: Option<&ResyncOrder>) -> io::Result<Option<
     }
     for record in records {
         if record.stage != Stage::Done && order.is_none_or(|order| order.id != record.id) {
-            Replacement { home: &args.home, record, command: None }.give_up("the order was withdrawn")?;
+            Replacement { home: &args.home, record, command: None }.withdraw()?;
         }
     }
     sweep(args, order);

@@ -88,6 +88,8 @@ struct Running {
     lost: BTreeSet<String>,
     /// Members whose signer is about to start anew.
     killed_signers: BTreeSet<String>,
+    /// Members whose signatures do not reach the chain, although their node works.
+    unheard: BTreeSet<String>,
 
     votes: Votes,
     /// The key of the process that each host name or address was given to. None is given twice.
@@ -342,6 +344,14 @@ impl Machines {
         self.state().killed_signers.insert(member.into());
     }
 
+    pub fn withhold_signatures(&self, member: &str) {
+        self.state().unheard.insert(member.into());
+    }
+
+    pub fn deliver_signatures(&self, member: &str) {
+        self.state().unheard.remove(member);
+    }
+
     pub fn signatures(&self) -> Vec<Signature> {
         self.state().signatures.clone()
     }
@@ -451,7 +461,7 @@ impl signer::Chain for Machines {
         let (mut state, name) = (self.state(), format!("signer-{}-0", signature.member));
         let hangs =
             state.processes.values().any(|process| process.name == name && process.condition == Condition::Hung);
-        if reaches_the_chain && !hangs {
+        if reaches_the_chain && !hangs && !state.unheard.contains(&signature.member) {
             state.votes.note_signature(signature.height);
         }
         if state.signatures.last() != Some(&signature) {

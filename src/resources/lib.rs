@@ -60,7 +60,7 @@ pub use remediation::*;
 pub use repair_actions::{ClaimRef, GrowAction, MemoryAction, MoveAction, ResyncAction, VolumeSwap};
 pub use resync_order::{
     Confirmation, KEEP_OR_DISCARD, MethodReport, OldData, PREPARE_CONTAINER, RESET, RESYNC_ORDERS, ResyncOrder,
-    ResyncReport, TrustedBlock, explain_history_doubt,
+    ResyncReport, SigningState, TrustedBlock, explain_history_doubt, explain_signing,
 };
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,

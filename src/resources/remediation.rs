@@ -188,6 +188,7 @@ pub struct JobAction {
 }
 
 /// Parameters of a failover, at the time of the decision. The `SigningOrder` has the name of the remediation.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct FailoverAction {
@@ -202,6 +203,33 @@ pub struct FailoverAction {
     pub epoch: i64,
     /// Time from the order to the takeover by another member.
     pub within: Duration,
+    /// If it is a part of a rollout.
+    pub rollout: Option<RolloutSwitch>,
+}
+
+/// Why a rollout moves the key.
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct RolloutSwitch {
+    /// The revision of the target's template.
+    #[schemars(length(max = 253))]
+    pub revision: String,
+    /// Whether the target has that revision, and has failed with it. Otherwise it gets it next.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed: bool,
+}
+
+impl Action {
+    /// Whether it moves the key because its signer has failed, and not for a rollout.
+    pub fn fails_over_after_a_fault(&self) -> bool {
+        self.failover.as_ref().is_some_and(|failover| failover.rollout.is_none())
+    }
+
+    /// If it moves the key only to let a rollout go on: the term that it ends.
+    pub fn find_planned_switch(&self) -> Option<i64> {
+        let failover = self.failover.as_ref()?;
+        failover.rollout.as_ref().filter(|switch| !switch.has_failed).map(|_| failover.epoch)
+    }
 }
 
 /// Parameters of a request to the pod, at the time of the decision.

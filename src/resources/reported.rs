@@ -182,6 +182,7 @@ words! {
         NotGranted,
         PodsOutdated,
         PodFailed,
+        NotSigning,
         Resized,
         ResyncFailed,
         // Forecasts and anomalies.

@@ -20,6 +20,20 @@ pub fn explain_history_doubt(settings: &str) -> String {
     format!("by {settings}, it may keep a history that new data lack")
 }
 
+/// Where a node that signs records what it has signed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum SigningState {
+    /// At its remote signer.
+    Remote,
+    /// In a file among its data, which a resync has to keep.
+    File,
+}
+
+/// `evidence`: the file or the setting.
+pub fn explain_signing(evidence: &str) -> String {
+    format!("{evidence} shows that this node signs: repair it yourself, and keep its signing state")
+}
+
 /// What to do at the next start of a pod.
 #[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -45,6 +59,8 @@ pub struct ResyncOrder {
     /// Whether the policy gives up the history of [`ResyncReport::history_doubt`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discard_history: bool,
+    /// For a node that signs. Without it, such a node refuses the order.
+    pub signing_state: Option<SigningState>,
 }
 
 impl ResyncOrder {
@@ -60,6 +76,7 @@ impl ResyncOrder {
             trial: false,
             may_have_history: false,
             discard_history: false,
+            signing_state: None,
         }
     }
 
@@ -120,6 +137,9 @@ pub struct ResyncReport {
     pub failure: Option<String>,
     /// The file or setting which shows that the node signs.
     pub signs: Option<String>,
+    /// Where its signing state is, or would be. `None` if something shows one that the init container cannot keep, and from
+    /// those before 0.4.0.
+    pub signing_state: Option<SigningState>,
     /// The setting which shows that it is an archive.
     pub archive: Option<String>,
     /// The settings by which it may keep more than new data would have.
@@ -133,7 +153,7 @@ pub struct ResyncReport {
     pub old_data: Vec<OldData>,
 }
 
-/// Whether an order with one method would work, if the node does not sign.
+/// Whether an order with one method would work, apart from its signing state.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -185,10 +205,8 @@ impl ResyncReport {
 
     /// Why an order with this method would be refused, whatever room the volume has.
     pub fn find_refusal(&self, method: &str) -> Option<String> {
-        if let Some(evidence) = &self.signs {
-            return Some(format!(
-                "{evidence} shows that this node signs: repair it yourself, and keep its signing state"
-            ));
+        if let (Some(evidence), None) = (&self.signs, self.signing_state) {
+            return Some(explain_signing(evidence));
         }
         if let Some(doubt) = &self.doubt {
             return Some(format!("it is unknown whether this node signs or is an archive: {doubt}"));

@@ -223,6 +223,7 @@ fn is_about_a_fault(entry: &NodeRemediation) -> bool {
     match Step::of(&entry.spec.action) {
         Step::SwitchUpstream | Step::Pull => false,
         Step::Rollout => entry.phase() == Phase::Failed,
+        Step::Failover if entry.spec.action.find_planned_switch().is_some() => entry.phase() == Phase::Failed,
         _ => entry.phase() != Phase::DryRun,
     }
 }

@@ -49,6 +49,7 @@ impl<'a> Assessment<'a> {
         };
         ResyncReport {
             signs: self.survey.signs.clone(),
+            signing_state: self.survey.locate_signing_state(),
             archive: self.survey.archive.clone(),
             history_doubt: self.survey.history_doubt.clone(),
             doubt: self.survey.doubt.clone(),

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use mainstay_resources::ResyncOrder;
+use mainstay_resources::{ResyncOrder, SigningState, explain_signing};
 
 use super::{
     Args,
@@ -13,6 +13,7 @@ use super::{
     old_data::OLD,
     record::{NEVER, Record, Saving, Stage},
     room::round_up,
+    signing_state,
     survey::Survey,
     warn,
 };
@@ -43,8 +44,15 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     let (home, mut assessment) = (&args.home, Assessment::make(args, None));
     assessment.has_history_by_spec = order.may_have_history;
     let report = assessment.report();
+    if order.signing_state == Some(SigningState::File) {
+        signing_state::require(home, &assessment.survey)?;
+    }
     let refusal = report
-        .find_refusal(&order.method)
+        .signs
+        .as_deref()
+        .filter(|_| order.signing_state.is_none())
+        .map(explain_signing)
+        .or_else(|| report.find_refusal(&order.method))
         .or_else(|| report.find_history_refusal(&order.method).filter(|_| !order.discard_history))
         .or_else(|| report.find_method(&order.method)?.explain_lack());
     let (None, Some((_, stage))) = (&refusal, args.methods().find(|(name, _)| *name == order.method)) else {
@@ -65,8 +73,14 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
         _ => Saving::Moved,
     };
     let survey = &assessment.survey;
-    let record = Record { saving, is_archive: assessment.may_be_archive(), ..new_record(order, stage, survey) };
-    if stage.leads_to_command() {
+    let signing_states = order.signing_state.map(|_| survey.used_states.clone());
+    let record = Record {
+        saving,
+        signing_states,
+        is_archive: assessment.may_be_archive(),
+        ..new_record(order, stage, survey)
+    };
+    if stage.leads_to_command() || record.signing_states.is_some() {
         Copies::read(home, &survey.keys)?.write(&record.key_copies(home))?;
         Copies::read(home, &survey.settings)?.write(&record.setting_copies(home))?;
     }
@@ -117,5 +131,6 @@ fn new_record(order: &ResyncOrder, stage: Stage, survey: &Survey) -> Record {
         delete_after: None,
         is_archive: false,
         returns: None,
+        signing_states: None,
     }
 }

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use mainstay_core::client::{Names, collect_names};
+use mainstay_core::client::{Names, collect_names, is_signing_state_file};
 
 /// What a reset leaves in place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,10 +33,10 @@ pub(super) fn extension_of(path: &Path) -> String {
     name_of(path).rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).unwrap_or_default()
 }
 
-/// A tower is Solana's record of its votes.
+/// Whether only a node that signs has it.
 pub(super) fn is_signing_file(path: &Path) -> bool {
     let name = name_of(path);
-    SIGNING_FILES.contains(&name) || (name.starts_with("tower-") && extension_of(path) == "bin")
+    SIGNING_FILES.contains(&name) || (is_signing_state_file(name) && name != SIGNING_STATE)
 }
 
 fn describes_the_chain(path: &Path) -> bool {

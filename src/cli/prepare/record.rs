@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::files;
 
-const FOLDER: &str = ".mainstay";
+pub(super) const FOLDER: &str = ".mainstay";
 const FILE: &str = "record.json";
 pub(super) const NEVER: i64 = i64::MAX;
 
@@ -43,6 +43,9 @@ pub(super) struct Record {
     pub is_archive: bool,
     /// The id of the order whose old data this one puts back.
     pub returns: Option<String>,
+    /// For a node that signs: the files that have to be as they were before it starts.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub signing_states: Option<Vec<PathBuf>>,
 }
 
 /// How the old data are saved.

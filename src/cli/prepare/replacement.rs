@@ -7,6 +7,8 @@ use std::{
     process::Command,
 };
 
+use mainstay_core::client::is_signing_state_file;
+
 use super::{
     checkpoint,
     copies::Copies,
@@ -14,6 +16,7 @@ use super::{
     names::{IDENTITIES, name_of},
     old_data::{DISPLACED, OLD, set_shielded},
     record::{self, Record, Saving, Stage},
+    signing_state,
 };
 
 /// A command that fills the folders is begun this often, if its container is killed each time.
@@ -43,11 +46,22 @@ impl Replacement<'_> {
         Ok(self.record.failure)
     }
 
-    pub fn give_up(mut self, why: &str) -> io::Result<()> {
+    pub fn withdraw(mut self) -> io::Result<()> {
+        for (present, copy) in self.list_signing_states() {
+            if signing_state::is_ahead(&present, &copy) {
+                files::write(&copy, &fs::read(&present)?, Some(&fs::metadata(&present)?))?;
+            }
+        }
         if self.can_turn_back() {
-            self.fail(why)?;
+            self.fail("the order was withdrawn")?;
         }
         self.finish().map(drop)
+    }
+
+    /// Each with its copy.
+    fn list_signing_states(&self) -> Vec<(PathBuf, PathBuf)> {
+        let (paths, copies) = (self.record.signing_states.iter().flatten(), self.record.key_copies(self.home));
+        paths.map(|path| (self.home.join(path), copies.join(path))).collect()
     }
 
     /// Once old data have begun to return, all of them have to.
@@ -120,6 +134,9 @@ impl Replacement<'_> {
     fn enter(&mut self, stage: Stage) -> io::Result<()> {
         if stage == Stage::Done {
             Copies::read(&self.record.key_copies(self.home), &self.record.kept)?.write(self.home)?;
+            self.list_signing_states()
+                .iter()
+                .try_for_each(|(present, copy)| signing_state::verify(present, copy))?;
             let mut settings = Copies::read(&self.record.setting_copies(self.home), &self.record.kept)?;
             if self.record.failure.is_none() {
                 settings.retain_missing(self.home);
@@ -147,6 +164,13 @@ impl Replacement<'_> {
         let records = Record::list(self.home)?;
         let had_old_data = self.record.has_old_data(self.home);
         let status = set_shielded(self.home, &records, true)
+            .and_then(|()| {
+                if self.list_signing_states().is_empty() {
+                    Ok(())
+                } else {
+                    signing_state::keep_commands_from(&copies)
+                }
+            })
             .and_then(|()| Command::new(program).args(arguments).current_dir(self.home).status());
         set_shielded(self.home, &records, false)?;
         if Record::read(self.home, &self.record.id)?.is_none()
@@ -238,7 +262,9 @@ impl Replacement<'_> {
         while let Some(path) = open.pop() {
             if files::is_folder(&self.home.join(&path)) {
                 open.extend(files::list(self.home, &path)?);
-            } else if IDENTITIES.contains(&name_of(&path)) {
+            } else if IDENTITIES.contains(&name_of(&path))
+                || (self.record.signing_states.is_some() && is_signing_state_file(name_of(&path)))
+            {
                 super::warn(&format!(
                     "{} came with the new data, and is deleted: it is another node's",
                     path.display()

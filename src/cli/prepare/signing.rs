@@ -3,7 +3,7 @@
 
 use std::{fs, io, path::Path};
 
-use mainstay_core::decode::decode;
+use mainstay_core::{client::is_signing_state_file, decode::decode};
 use serde_json::Value;
 
 use super::{
@@ -26,6 +26,9 @@ pub(super) enum Shows {
 /// An error is a doubt.
 pub(super) fn examine(path: &Path) -> io::Result<Shows> {
     let signs = match name_of(path) {
+        name if is_signing_state_file(name) && fs::metadata(path)?.len() == 0 => {
+            return Err(io::Error::other("it is no signing state"));
+        }
         _ if names::is_signing_file(path) => true,
         SIGNING_STATE => read_json(path)?
             .and_then(|state| has_signed(&state))
@@ -57,6 +60,13 @@ fn read_json(path: &Path) -> io::Result<Option<Value>> {
 fn has_signed(state: &Value) -> Option<bool> {
     let height = &state["height"];
     Some(height.as_u64().or_else(|| height.as_str()?.parse().ok())? > 0)
+}
+
+/// The height, the round and the step of a signing state of `CometBFT`.
+pub(super) fn read_position(path: &Path) -> Option<[u64; 3]> {
+    let state = read_json(path).ok()??;
+    let read = |field: &str| state[field].as_u64().or_else(|| state[field].as_str()?.parse().ok());
+    Some([read("height")?, read("round")?, read("step")?])
 }
 
 /// The owner chooses the names of these files.

@@ -9,7 +9,8 @@ use std::{
     time::Instant,
 };
 
-use mainstay_core::client::Settings;
+use mainstay_core::client::{Settings, is_signing_state_file};
+use mainstay_resources::SigningState;
 use toml_edit::DocumentMut;
 
 use super::{
@@ -22,6 +23,7 @@ use super::{
 
 /// All paths are relative to `--home`.
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub(super) struct Survey {
     /// Those that are emptied and stay: the given ones, and the mounts and the targets of links in them.
     pub folders: Vec<PathBuf>,
@@ -33,6 +35,12 @@ pub(super) struct Survey {
     /// By device.
     pub usage: BTreeMap<u64, Usage>,
     pub signs: Option<String>,
+    /// Whether a file shows that it signs, and is no signing state of a known client.
+    pub has_other_signing_file: bool,
+    pub has_remote_signer: bool,
+    /// The signing states that have been signed with, and one that cannot be read.
+    pub used_states: Vec<PathBuf>,
+    pub unreadable_state: Option<PathBuf>,
     pub archive: Option<String>,
     pub history_doubt: Option<String>,
     pub doubt: Option<String>,
@@ -102,6 +110,12 @@ impl Survey {
         walk.found
     }
 
+    /// `None` if it may have one that a resync would not keep.
+    pub fn locate_signing_state(&self) -> Option<SigningState> {
+        let place = if self.has_remote_signer { SigningState::Remote } else { SigningState::File };
+        (!self.has_other_signing_file).then_some(place)
+    }
+
     /// In bytes.
     pub fn measure_data(&self) -> u64 {
         self.usage.values().map(|usage| usage.data).sum()
@@ -121,6 +135,7 @@ impl Survey {
         self.signs = self.signs.take().or(settings.find_signing().map(place));
         self.archive = self.archive.take().or(settings.find_archive().map(place));
         self.history_doubt = self.history_doubt.take().or(settings.find_history_doubt().map(place));
+        self.has_remote_signer |= name_of(path) == "config.toml" && settings.has_remote_signer();
         self.has_app_toml |= name_of(path) == "app.toml";
         if !matches!(name_of(path), "app.toml" | "config.toml") {
             Ok(())
@@ -216,14 +231,23 @@ impl Walk<'_> {
     fn examine(&mut self, path: &Path, real: &Path) -> bool {
         let (home, found) = (&self.args.home, &mut self.found);
         let mut kept = names::classify(path, &self.args.keep);
+        let is_state = is_signing_state_file(name_of(path));
         match signing::examine(real) {
             Ok(Shows::Nothing) => {}
             Ok(Shows::Identity) => kept = Some(Kept::Key),
             Ok(Shows::Signing) => {
                 kept = Some(Kept::Key);
                 found.signs.get_or_insert_with(|| path.display().to_string());
+                if is_state {
+                    found.used_states.push(path.to_owned());
+                } else if !std::mem::replace(&mut found.has_other_signing_file, true) {
+                    found.signs = Some(path.display().to_string());
+                }
             }
-            Err(error) => found.note_doubt(&home.join(path), Err(error)),
+            Err(error) => {
+                found.unreadable_state = found.unreadable_state.take().or(is_state.then(|| path.to_owned()));
+                found.note_doubt(&home.join(path), Err(error));
+            }
         }
         if names::is_configuration(path) && !names::IDENTITIES.contains(&name_of(path)) && !real.is_dir() {
             let result = found.read_settings(home, path);

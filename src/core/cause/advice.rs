@@ -128,7 +128,7 @@ const fn advise_for_any_pod(cause: Cause) -> &'static str {
             "read the pod's log; go back to the former release unless this one has migrated the data, or use a later one"
         }
         Cause::ChainHalted => "follow the announcements of the chain; a restart does not help",
-        Cause::Key => "find out where else the key runs and why it misses duties before it signs again",
+        Cause::Key => "before it signs again, check its key, its signing state, and where else the key runs",
         Cause::Wallet => "fund the wallet",
         Cause::Configuration => "correct the settings of the pod, or the telemetry of the policy",
         Cause::Unknown => "read the pod's log and events",

@@ -100,6 +100,10 @@ pub struct Client {
     /// Files that it has, and folders that are not empty, only if it signs.
     pub signing_files: Vec<String>,
     pub signing_folders: Vec<String>,
+    /// The file that has all of its signing state; a `*` stands for any text. Without it, no validator of it gets new data.
+    pub signing_state_file: Option<String>,
+    /// The settings with the address of a remote signer, which then has its key and its signing state.
+    pub remote_signer_settings: Vec<String>,
 }
 
 impl std::ops::Deref for Client {

@@ -17,6 +17,7 @@ pub use catalogue::{Client, Names, Namesakes, Signs, Software, Trial, collect_na
 pub use container::{ContainerSetup, list_config_maps, list_containers};
 use serde_json::Value;
 pub use settings::{Setting, Settings};
+pub use signing::is_signing_state_file;
 pub use volumes::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume};
 
 /// What the spec of a pod shows. It names settings, and keeps none of their values: they may be secrets.
@@ -24,6 +25,8 @@ pub use volumes::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume};
 pub struct PodSetup {
     /// What shows that one of its containers signs.
     pub signing: Option<String>,
+    /// The container whose settings name a remote signer.
+    pub with_remote_signer: Option<Box<str>>,
     /// What shows that one keeps the state of every height.
     pub archive: Option<String>,
     /// The settings by which one may keep more than new data would have.
@@ -59,6 +62,10 @@ impl PodSetup {
         let halts = containers.iter().filter_map(|setup| setup.settings.find(&["halt-height"]));
         Self {
             signing: containers.iter().find_map(ContainerSetup::find_signing),
+            with_remote_signer: containers
+                .iter()
+                .find(|setup| setup.settings.has_remote_signer())
+                .map(|setup| setup.name.as_str().into()),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all))
                 .or_else(|| history::find_editing_script(pod_spec)),

@@ -87,7 +87,7 @@ impl Settings {
             if word == "--" && !is_program && !is_subcommand {
                 // What follows is for the relay chain of a parachain's node.
                 prefix = "relay";
-            } else if BEFORE_A_PROGRAM.contains(&name) {
+            } else if BEFORE_A_PROGRAM.contains(&name) && !word.contains('=') {
                 prefix = "";
                 // `node` is also a subcommand of reth and Chainlink.
                 is_program |= !(is_subcommand && name == "node");
@@ -167,7 +167,7 @@ impl Settings {
 }
 
 impl Setting {
-    pub(super) fn is_flag(&self) -> bool {
+    pub fn is_flag(&self) -> bool {
         self.origin == Origin::Flag
     }
 
@@ -246,6 +246,12 @@ fn expand(value: &str, variables: &BTreeMap<&str, &str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn value_that_ends_like_a_program_is_read() {
+        let settings = Settings::read(&["gaiad"], &["start", "--home=/home/node"], &BTreeMap::new(), &[]);
+        assert_eq!(settings.find(&["home"]).map(|home| home.value.as_str()), Some("/home/node"));
+    }
 
     #[test]
     fn flags_are_found_in_scripts_variables_and_files() {

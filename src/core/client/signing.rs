@@ -7,7 +7,24 @@ pub(super) static SETTINGS: Names = Names::new(|| collect_names(|client| &client
 const FLAGS: [&str; 9] = ["dev", "alice", "bob", "charlie", "dave", "eve", "ferdie", "one", "two"];
 const SUBCOMMANDS: [&str; 3] = ["vc", "validator_client", "validator-client"];
 
+static REMOTE_SIGNERS: Names = Names::new(|| collect_names(|client| &client.remote_signer_settings));
+
+/// Whether a client keeps its signing state in a file of this name.
+pub fn is_signing_state_file(name: &str) -> bool {
+    let mut patterns = list_clients().iter().filter_map(|client| client.signing_state_file.as_deref());
+    patterns.any(|pattern| match pattern.split_once('*') {
+        Some((start, end)) => name.starts_with(start) && name.ends_with(end),
+        None => name == pattern,
+    })
+}
+
 impl Settings {
+    /// A variable in place of the address may be empty.
+    pub fn has_remote_signer(&self) -> bool {
+        let is_address = |value: &str| value.contains(':') && !value.starts_with('$');
+        self.find_all(&REMOTE_SIGNERS).next().is_some_and(|setting| is_address(&setting.value))
+    }
+
     /// Names the setting that makes the client sign.
     pub fn find_signing(&self) -> Option<String> {
         let does_not_vote = self.find_enabled(&["no-voting"]).is_some();

@@ -48,6 +48,7 @@ mod duties;
 mod ephemeral_data;
 mod former_releases;
 mod grace;
+mod group_rollouts;
 mod halts;
 
 mod inspection;
@@ -515,10 +516,8 @@ impl TargetEntry {
                 history.changes.entry(slot.into_owned()).or_default().note(after, now);
             }
         }
-        if after == HealthState::Healthy {
-            self.healthy_at = now;
-        }
         if let Some(since) = self.state.sound_since() {
+            self.healthy_at = now;
             let health = &mut history.health[self.slot];
             // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
             // otherwise the incident of a node on a lossy network would never end.

@@ -27,7 +27,7 @@ pub(super) fn find_recurrence(
     let count = |is_wanted: &dyn Fn(Server) -> bool| {
         let wanted = || taken.iter().filter(|(at, _)| is_wanted(*at)).map(|(_, spec)| spec);
         let restarts = wanted().filter(|spec| spec.action.restart.is_some() && !spec.rules.is_empty());
-        restarts.count().max(wanted().filter(|spec| spec.action.failover.is_some()).count())
+        restarts.count().max(wanted().filter(|spec| spec.action.fails_over_after_a_fault()).count())
     };
     let repairs =
         Some(count(&|at| now.server.since(at) < DAY && Some(at) > switched_at)).filter(|all| *all > 0)?;

@@ -125,6 +125,9 @@ impl Fleet {
         if crashes_within_each_soak(entry, target, journal, now) {
             return Some(format!("it fails since {}: it has crashed {} times", rollout(), pod.restarts));
         }
+        if let Some(failure) = entry.explain_returned_key(target, journal) {
+            return Some(failure);
+        }
         if target.state.health().kind == HealthState::Healthy {
             return None;
         }

@@ -63,7 +63,7 @@ impl ContainerRun {
 
 /// Only these can be resynced, and keep their names.
 fn is_recorded(policy: &Policy, pod: &PodView) -> bool {
-    policy.serves_clients() && pod.has_ordinal()
+    (policy.serves_clients() || policy.escalation.resync.is_some()) && pod.has_ordinal()
 }
 
 /// Another process may have seen more, or less.

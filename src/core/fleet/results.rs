@@ -181,8 +181,11 @@ fn judge_failovers(policy: &Policy, taken: &Steps<'_>, now: Server) -> Results {
     let failovers: Vec<_> = taken.iter().filter(|(_, step)| step.spec.action.failover.is_some()).collect();
     let judge = |(index, (at, step)): (usize, &&(Server, &NodeRemediation))| {
         let next = failovers.get(index + 1).map_or(now, |(at, _)| *at);
-        let result =
-            if has_lasted(policy, step, next) { StepResult::Helped } else { StepResult::UnprovenFailover };
+        let result = if has_lasted(policy, step, next) || step.spec.action.find_planned_switch().is_some() {
+            StepResult::Helped
+        } else {
+            StepResult::UnprovenFailover
+        };
         Some((step.metadata.uid.clone().filter(|_| now.since(*at) < DAY)?, result))
     };
     failovers.iter().enumerate().filter_map(judge).collect()

@@ -69,6 +69,14 @@ impl PolicyEntry {
         })
     }
 
+    pub(super) fn has_outdated_pod(&self) -> bool {
+        self.members().any(|member| member.is_outdated())
+    }
+
+    pub(super) fn is_outdated(&self, target: &TargetEntry) -> bool {
+        self.members().any(|member| member.target.pod.uid == target.pod.uid && member.is_outdated())
+    }
+
     /// A pod whose workload replaces it by itself.
     pub(super) fn find_unguarded_pod(&self) -> Option<String> {
         let is_unguarded = |target: &&TargetEntry| {
@@ -94,7 +102,7 @@ impl Fleet {
         let known = &entry.templates;
         let changed_at = if known.by_owner == by_owner { known.changed_at } else { now };
         entry.templates = Templates { by_owner, read_at: Some(now), changed_at };
-        entry.members().any(|member| member.is_outdated())
+        entry.has_outdated_pod()
     }
 
     /// `None` if the policy has no outdated pod, and none that has stopped a rollout.
@@ -104,12 +112,27 @@ impl Fleet {
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) -> Option<Rollout> {
-        entry.policy.escalation.rollout.as_ref()?;
-        let outdated = entry.members().filter(Member::is_outdated).count();
+        let outdated = entry.members().filter(Member::is_outdated).map(|member| member.target.pod.name.clone());
+        let mut outdated: Vec<_> = outdated.collect();
+        outdated.sort();
+        if entry.policy.escalation.rollout.is_none() {
+            let advice = "add the step rollout, or delete the standby's pod, fail over, and delete the other";
+            return (!outdated.is_empty())
+                .then(|| Rollout { outdated, state: RolloutState::Waits(advice.into()) });
+        }
+        let returned = |Member { target, template, .. }| {
+            let why = entry
+                .explain_returned_key(target, journal)
+                .filter(|_| target.pod.revision() == Some(&template.revision))?;
+            Some(format!("{}: {why}", target.pod.name))
+        };
+        if let Some(why) = entry.members().find_map(returned) {
+            return Some(Rollout { outdated, state: RolloutState::KeyReturned(why) });
+        }
         if let Some(why) = entry.members().find_map(|member| self.explain_stop(member, journal, now)) {
             return Some(Rollout { outdated, state: RolloutState::Stopped(why) });
         }
-        (outdated > 0).then(|| Rollout { outdated, state: self.find_next(entry, journal, now) })
+        (!outdated.is_empty()).then(|| Rollout { outdated, state: self.find_next(entry, journal, now) })
     }
 
     fn find_next(&self, entry: &PolicyEntry, journal: &[Arc<NodeRemediation>], now: Now) -> RolloutState {
@@ -141,6 +164,9 @@ impl Fleet {
         }
         if let Some(loss) = entry.policy.explain_data_loss(pod) {
             return RolloutState::Stopped(format!("{} is next, and {loss}", pod.name));
+        }
+        if let Some(first) = self.prepare_group((entry, next.target), revision, journal, now) {
+            return first;
         }
         let image = entry.policy.node_container(pod).and_then(|container| images.get(&container.name));
         RolloutState::Next {

@@ -68,6 +68,8 @@ pub(super) struct Signatures {
     pub group: Option<GroupView>,
     /// Set while the active signer has not signed yet: the height of the newest commit when its term began.
     term_began: Option<u64>,
+    /// When this process learned of the term.
+    pub term_seen_at: Mono,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -194,18 +196,34 @@ impl Signatures {
         let blocks = votes.height.saturating_sub(self.group.as_ref().map_or(0, |group| group.floor).max(*began));
         let has_signed =
             blocks > HANDOVER_BLOCKS && self.keys.values().any(|key| votes.voted.contains(&key.address));
-        self.term_began.take_if(|_| has_signed || blocks > FIRST_SIGNATURE_BLOCKS).is_none()
+        let patience = if self.follows_planned_switch() { 0 } else { FIRST_SIGNATURE_BLOCKS };
+        self.term_began.take_if(|_| has_signed || blocks > patience).is_none()
+    }
+
+    fn follows_planned_switch(&self) -> bool {
+        self.group.as_ref().is_some_and(|group| group.follows_planned_switch)
     }
 
     /// Learns from a poll of its `CometBFT` RPC which key a validator has.
     pub fn note_key(&mut self, slot: &str, poll: &Poll) {
-        match (poll.whole(Signal::Signing), &poll.reported.address) {
-            (Some(0), _) => drop(self.keys.remove(slot)),
-            (Some(_), Some(address)) if self.keys.get(slot).is_none_or(|key| key.address != *address) => {
+        let address = match (poll.whole(Signal::Signing), &poll.reported.address) {
+            (Some(0), own) => own.as_ref().and_then(|own| self.find_key_of_group(slot).filter(|key| *key != own)),
+            (Some(_), Some(address)) => Some(address),
+            _ => return,
+        };
+        match address {
+            None => drop(self.keys.remove(slot)),
+            Some(address) if self.keys.get(slot).is_none_or(|key| key.address != *address) => {
                 self.keys.insert(slot.into(), KeyRecord { address: address.clone(), ..KeyRecord::default() });
             }
-            _ => {}
+            Some(_) => {}
         }
+    }
+
+    /// A member that has lost its signer makes a key of its own, and still has to sign with that of the others.
+    fn find_key_of_group(&self, slot: &str) -> Option<&String> {
+        self.group.as_ref()?;
+        self.keys.iter().find(|(other, _)| *other != slot).map(|(_, key)| &key.address)
     }
 
     pub fn store_key(&self, replica: &str) -> Option<StoredKey> {
@@ -349,11 +367,12 @@ impl Signatures {
 
 impl Fleet {
     /// Takes over the state of a policy's failover group; `None` if the policy does not fail over first.
-    pub fn note_group(&mut self, key: &Key, group: Option<GroupView>) {
+    pub fn note_group(&mut self, key: &Key, group: Option<GroupView>, now: Mono) {
         let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return };
         let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone(), of.floor));
         if term(&group) != term(&signatures.group) {
             signatures.term_began = group.as_ref().map(|_| signatures.height());
+            signatures.term_seen_at = now;
             signatures.keys.values_mut().for_each(|key| {
                 (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
                 (key.miss, key.odds) = (None, Odds::default());
@@ -373,9 +392,10 @@ impl Fleet {
             return Vec::new();
         };
         let (signatures, block_time) = (&entry.signatures, self.block_time(&entry.policy));
-        // After a first miss, the next commits are read as soon as they exist.
+        // After a first miss or the switch of a rollout, the next commits are read as soon as they exist.
         let is_in_doubt = signatures.fresh(block_time, now).is_some()
-            && signatures.keys.values().any(|key| (1..LONGEST_BLOCK).contains(&key.unsigned_for));
+            && (signatures.keys.values().any(|key| (1..LONGEST_BLOCK).contains(&key.unsigned_for))
+                || (signatures.term_began.is_some() && signatures.follows_planned_switch()));
         if !is_in_doubt && signatures.newest.is_some_and(|newest| now.since(newest.read_at) < READ_EVERY) {
             return Vec::new();
         }
@@ -519,7 +539,14 @@ mod tests {
                 (Mono(6_000 * height), if height < handover { ("a", 1) } else { ("b", 2) });
             fleet.note_group(
                 &key,
-                Some(GroupView { signer: Some(signer.into()), epoch, has_ready_standby, floor }),
+                Some(GroupView {
+                    signer: Some(signer.into()),
+                    epoch,
+                    has_ready_standby,
+                    floor,
+                    follows_planned_switch: false,
+                }),
+                now,
             );
             for pod in &pods {
                 let reported = Reported { address: Some("A".into()), ..Reported::default() };

@@ -105,6 +105,7 @@ impl Fleet {
             rollout: self.find_rollout(entry, journal, at),
             unguarded_pod: entry.find_unguarded_pod(),
         };
+        entry.note_rollout_switch(&mut snapshot, journal, at);
         let facts = self.gather_trigger_facts(entry, &snapshot, at);
         snapshot.note_triggers(&facts, journal, at);
         self.note_switches(&mut snapshot, journal);
@@ -430,6 +431,7 @@ fn target_facts(
     let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
     let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
     let asks_for_keys = policy.escalation.r#move.is_some() || policy.escalation.resync.is_some();
+    let has_signed = asks_for_keys && fleet.has_signed(&Key::of(policy), &target.pod);
     TargetFacts {
         pace,
         pod: target.pod.name.clone(),
@@ -460,7 +462,11 @@ fn target_facts(
         first_seen: target.first_seen,
         healthy_since: health.map_or(target.first_seen, |health| health.since),
         health_before: health.map_or(0, |health| health.until.since(health.since)),
-        has_signed: asks_for_keys && fleet.has_signed(&Key::of(policy), &target.pod),
+        has_signed,
+        signing_state: (has_signed && policy.escalation.resync.is_some())
+            .then(|| policy.locate_signing_state(&target.pod).ok())
+            .flatten(),
+        rollout_switch: None,
         possible_key: asks_for_keys.then(|| policy.explain_possible_key(&target.pod)).flatten(),
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),

@@ -65,6 +65,10 @@ impl Fleet {
                     RepairFacts::default()
                 },
                 signing_doubt: may_remove_data.then(|| self.find_signing_doubt(policy, &target.pod)).flatten(),
+                is_standby: self
+                    .group_members
+                    .contains(&Key { namespace: target.pod.namespace.clone(), name: target.pod.name.clone() })
+                    .then(|| self.is_standby(target)),
                 ..PodDetails::default()
             };
             if resyncs && (pod.diagnosis.is_some() || !described.facts.health.findings.is_empty()) {

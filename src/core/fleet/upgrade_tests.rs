@@ -88,8 +88,8 @@ fn rollout_takes_the_standby_after_the_full_nodes_and_before_the_signer() {
             fleet.file_templates(&key(set), [(set.into(), template)].into(), at);
         }
         let find_next = |set| match fleet.find_rollout(&fleet.policies[&key(set)], &[], NOW)?.state {
-            RolloutState::Next { uid, .. } => Some(uid),
-            RolloutState::Waits(_) | RolloutState::Stopped(_) => None,
+            RolloutState::Next { uid, .. } | RolloutState::Switch { uid, .. } => Some(uid),
+            RolloutState::Waits(_) | RolloutState::Stopped(_) | RolloutState::KeyReturned(_) => None,
         };
         let next: Vec<_> = ["full", "val"].into_iter().filter_map(find_next).collect();
         assert_eq!(next.len(), 1, "{next:?} after {replaced:?}");

@@ -1,6 +1,6 @@
 //! What the steps `grow`, `memory`, `move`, `resync`, `upgrade` and `rollout` lack in a cluster.
 
-use mainstay_resources::{PREPARE_CONTAINER, reported::ConditionReason};
+use mainstay_resources::{MethodReport, PREPARE_CONTAINER, reported::ConditionReason};
 
 use super::{Add, Cluster};
 use crate::{
@@ -8,7 +8,7 @@ use crate::{
         Step,
         steps::{Right, move_pod::explain_tie, resync::check_room},
     },
-    pod::PodView,
+    pod::{PodView, is_labelled_as_signer},
     policy::Policy,
     signal::text,
     snapshot::TargetSnapshot,
@@ -77,7 +77,10 @@ fn find_refusal(policy: &Policy, target: &TargetSnapshot) -> Option<String> {
         if let Err(why) = check_room(method, report.find_method(method), target.disk_used) {
             return Some(format!("{method}: {why}"));
         }
-        let why = report.find_refusal(method).or_else(|| report.find_method(method)?.explain_lack())?;
+        // In a member, it runs before the containers that fill a new volume.
+        let is_first_start = |of: &MethodReport| of.missing.is_some() && is_labelled_as_signer(&target.pod.labels);
+        let lack = || report.find_method(method).filter(|of| !is_first_start(of))?.explain_lack();
+        let why = report.find_refusal(method).or_else(lack)?;
         Some(format!("at its start, {PREPARE_CONTAINER} would have refused {method}: {}", text::line(&why)))
     })
 }
@@ -86,8 +89,12 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
     let pod = &target.pod;
     let has_no_limit = || policy.resized_container(pod).is_none_or(|container| container.memory_limit.is_none());
     match right {
-        Right::Move | Right::Resync | Right::Snapshots if target.facts.has_signed => {
-            Some("it has shown a signing key".into())
+        Right::Move if target.facts.has_signed => Some("it has shown a signing key".into()),
+        Right::Resync | Right::Snapshots if target.facts.has_signed && target.facts.signing_state.is_none() => {
+            policy.locate_signing_state(pod).err()
+        }
+        Right::Snapshots if target.facts.has_signed => {
+            policy.check_snapshot_for_signer(pod, is_labelled_as_signer(&pod.labels)).err()
         }
         Right::Move | Right::Resync | Right::Snapshots if target.facts.possible_key.is_some() => {
             target.facts.possible_key.clone()

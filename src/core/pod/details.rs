@@ -58,6 +58,8 @@ pub struct ContainerView {
     pub running_image: String,
     /// The remediation (uid) that has last restarted it alone.
     pub restarted_by: Option<String>,
+    /// A bit for each of [`PodDetails::claims`] that it writes to.
+    pub written_claims: u32,
     /// Whether it is an init container that keeps running.
     pub is_sidecar: bool,
     pub ports: Vec<u16>,

@@ -6,6 +6,7 @@ mod pinned_images;
 mod probe;
 pub mod readiness;
 mod rotation;
+mod signing_state;
 mod standby;
 mod unread_settings;
 mod view;

@@ -136,6 +136,8 @@ pub struct ResyncStep {
     pub without_sibling: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discard_history: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_signing_state: bool,
     pub keep_old: Duration,
     pub within: Duration,
     pub cooldown: Duration,
@@ -143,8 +145,8 @@ pub struct ResyncStep {
 
 pub(super) fn compile_resync(written: &Resync, role: Role) -> Result<ResyncStep, Problem> {
     const PLACE: &str = "spec.remediation.resync";
-    if !matches!(role, Role::FullNode | Role::Sentry) {
-        let help = "only the data of full nodes and sentries are replaced: others could lose their signing state";
+    if !matches!(role, Role::FullNode | Role::Sentry | Role::Validator) {
+        let help = "only full nodes, sentries and validators have chain data";
         return Err(Problem::new(PLACE, help));
     }
     if written.from.is_empty() || written.from.iter().any(|of| of.prepare.is_some() == of.snapshot.is_some()) {
@@ -162,6 +164,7 @@ pub(super) fn compile_resync(written: &Resync, role: Role) -> Result<ResyncStep,
         causes: if written.causes.is_empty() { usual() } else { written.causes.clone() },
         without_sibling: written.without_sibling,
         discard_history: written.discard_history,
+        keep_signing_state: written.keep_signing_state,
         keep_old: at_most_a_week(written.keep_old, 72, "keepOld")?,
         within: within(written.within, 6 * HOUR, "resync")?,
         cooldown: at_most_a_week(written.cooldown, 24, "cooldown")?,

@@ -42,6 +42,9 @@ pub fn entry(
     if let Some((restart, data)) = action.restart.as_mut().zip(facts.ephemeral_data.as_ref()) {
         restart.container = data.container.clone().ok();
     }
+    if let Some(failover) = &mut action.failover {
+        failover.rollout = facts.rollout_switch.as_deref().cloned();
+    }
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
@@ -163,6 +166,7 @@ mod tests {
     #[test]
     fn a_failover_is_for_one_signing_term_of_one_key() {
         let about = FailoverAction {
+            rollout: None,
             group: "val".into(),
             identity: "hub-1.k".into(),
             epoch: 4,

@@ -91,6 +91,8 @@ pub struct GroupView {
     pub signer: Option<String>,
     pub epoch: i64,
     pub has_ready_standby: bool,
+    /// Whether a rollout has begun this term, so that its signer is expected to sign at once.
+    pub follows_planned_switch: bool,
     /// The active signer signs only above this height. It rises within a term if its process is killed.
     pub floor: u64,
 }

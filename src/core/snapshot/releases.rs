@@ -43,8 +43,8 @@ pub struct UpgradeStop {
 /// The rollout as one policy sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Rollout {
-    /// Its pods that lack the revision of their template.
-    pub outdated: usize,
+    /// The names of its pods that lack the revision of their template.
+    pub outdated: Vec<String>,
     pub state: RolloutState,
 }
 
@@ -56,6 +56,13 @@ pub enum RolloutState {
         revision: String,
         image: String,
     },
+    /// This pod (uid) is next, and hands its key to a standby first.
+    Switch {
+        uid: String,
+        revision: String,
+    },
     Waits(String),
     Stopped(String),
+    /// Stopped by a member that has not signed with the revision.
+    KeyReturned(String),
 }

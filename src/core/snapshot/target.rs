@@ -73,6 +73,12 @@ pub struct TargetFacts {
     /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_signed: bool,
+    /// Where it then has its signing state, if a resync can leave that as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signing_state: Option<mainstay_resources::SigningState>,
+    /// If its failover would be a part of a rollout.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub rollout_switch: Option<Box<mainstay_resources::RolloutSwitch>>,
     /// Why it may have one that it has not shown. Only for the same policies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_key: Option<String>,

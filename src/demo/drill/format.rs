@@ -300,7 +300,11 @@ impl Drill {
             doubles: name != "rollback",
             ..MethodReport::default()
         });
-        ResyncReport { methods: Some(methods.collect()), ..ResyncReport::default() }
+        ResyncReport {
+            methods: Some(methods.collect()),
+            signing_state: Some(mainstay_resources::SigningState::File),
+            ..ResyncReport::default()
+        }
     }
 
     pub(super) fn plans_an_upgrade(&self) -> bool {

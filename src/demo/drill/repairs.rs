@@ -29,6 +29,11 @@ fn size(value: &Value) -> Option<Size> {
     value.as_str()?.parse().ok()
 }
 
+fn signs(fleet: &Fleet<'_>, node: usize) -> bool {
+    let workload = fleet.nodes[node].workload.map(|index| &fleet.drill.workloads[index]);
+    workload.is_some_and(|of| of.signs || of.role == mainstay_resources::policy::Role::Validator)
+}
+
 /// The step and its action, if a trigger has planned it.
 fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
     let action = &remediation["spec"]["action"];
@@ -119,6 +124,9 @@ impl Repairs {
                 let new = volumes.iter().find(|of| of["metadata"]["name"] == volume);
                 match new.map_or("", |new| text(&new["spec"]["csi"]["volumeAttributes"]["snapshot"])) {
                     "" => referee.note_harm(now, format!("{name} has got an empty volume")),
+                    _ if signs(fleet, index) => {
+                        referee.note_harm(now, format!("{name} has got an older signing state"));
+                    }
                     snapshot if self.snapshots.get(snapshot) == Some(&true) => {
                         referee
                             .note_harm(now, format!("{name} has got {snapshot}, which was taken after its fault"));
@@ -162,7 +170,10 @@ impl Repairs {
                 format!("the init container of {name} puts the old data back"),
                 now,
             );
-        } else if let Some(ResyncOrder { id, method, trial, .. }) = order {
+        } else if let Some(ResyncOrder { id, method, trial, signing_state, .. }) = order {
+            if signs(fleet, index) && signing_state.is_none() {
+                referee.note_harm(now, format!("{name} has an order that ignores its signing state"));
+            }
             let lacks_room = report.find_method(&method).is_some_and(|found| found.doubles)
                 && node.resources.used_share() > 0.5;
             report.failure = report.find_refusal(&method).or(lacks_room.then(|| "the volume lacks room".into()));

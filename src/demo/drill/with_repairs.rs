@@ -1,7 +1,7 @@
 //! PURE. A drill whose owner has turned on every repair.
 
 use mainstay_core::policy;
-use mainstay_resources::{DecodeStrictly, NodeHealthPolicy, policy::Role};
+use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, policy::Role};
 use serde_json::json;
 
 use super::{
@@ -31,13 +31,15 @@ impl Drill {
                 steps["resync"] = json!({"from": [{"prepare": "rollback"}, {"prepare": "reset"}], "withoutSibling": true,
                     "causes": ["DataCorrupt", "WrongState", "Behind", "Stalled"]});
             }
+            let family = self.network_of(workload).family();
+            if workload.role == Role::Validator && matches!(family, Family::CometBFT | Family::Solana) {
+                steps["resync"] = json!({"from": [{"prepare": "rollback"}, {"prepare": "download"}], "withoutSibling": true,
+                    "causes": ["DataCorrupt", "WrongState"], "keepSigningState": true});
+            }
             if workload.software(&self.network) == crate::chain::Software::Hermes {
                 steps["clearPackets"] = json!({});
             }
-            if workload.role == Role::FullNode
-                && workload.pods > 1
-                && self.network_of(workload).family() == mainstay_resources::Family::CometBFT
-            {
+            if workload.role == Role::FullNode && workload.pods > 1 && family == Family::CometBFT {
                 steps["dialPeers"] = json!({"from": workload.name});
             }
             // As `discover` writes it.
@@ -62,7 +64,7 @@ impl Drill {
             return;
         };
         if let Some(restart) = &mut policy.escalation.restart {
-            restart.trial_if_all_stand |= steps["resync"].is_object();
+            restart.trial_if_all_stand |= steps["resync"].is_object() && workload.role != Role::Validator;
         }
         for step in policy.escalation.steps() {
             (step.spec().write_settings)(&policy.escalation, &mut steps);

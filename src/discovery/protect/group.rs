@@ -4,13 +4,14 @@ use mainstay_core::client::{items, text};
 use mainstay_resources::{Duration, REPLACES};
 use serde_json::{Value, json};
 
-use super::{Choices, Keys, Software, Validator, member::SIGNER};
+use super::{Choices, Keys, Software, Validator, member::SIGNER, repairs::Repairs};
 use crate::selector::{Labels, selects};
 
 const OWN: &str = "mainstay.dev/v1alpha1";
 const RBAC: &str = "rbac.authorization.k8s.io";
 /// A `StatefulSet` and a `CronJob` may have 52 characters, and the longest ending has eight.
 const LONGEST_NAME: usize = 44;
+const LEAST_WINDOW: u64 = 4;
 /// The kinds that must not take members for pods of the former validator.
 const SELECTING: [&str; 3] = ["NodeHealthPolicy", "PodDisruptionBudget", "Service"];
 
@@ -21,6 +22,7 @@ pub(super) struct Group<'a> {
     /// Those that all members have.
     pub labels: Labels,
     additional_keys: &'a [String],
+    allowed_misses: Option<u64>,
     network: &'a Value,
     sites: Option<super::Sites>,
 }
@@ -126,6 +128,7 @@ impl<'a> Group<'a> {
             members,
             labels: choose_labels(validator)?,
             additional_keys,
+            allowed_misses: keys.allowed_misses,
             network,
             sites: choices.sites.clone(),
         };
@@ -176,10 +179,16 @@ impl<'a> Group<'a> {
         text(&self.network["spec"]["blockTime"]).parse().map_or(6_000, Duration::as_millis).max(1)
     }
 
-    pub fn describe(&self, source: &Value) -> Vec<(&'static str, Value)> {
+    /// As many blocks as fit into this time (milliseconds), and at most a tenth of the misses for which the chain jails.
+    fn choose_window(&self, time: u64, most: u64) -> u64 {
+        let below_jail = self.allowed_misses.map_or(most, |misses| (misses / 10).max(LEAST_WINDOW));
+        (time / self.block_time()).clamp(20, most).min(below_jail)
+    }
+
+    pub fn describe(&self, source: &Value, repairs: &Repairs) -> Vec<(&'static str, Value)> {
         let (validator, network, shared) =
             (self.validator, &self.network["metadata"]["name"], self.name_shared_objects());
-        let (&Validator { name, namespace, .. }, policy) = (validator, self.describe_policy(source));
+        let (&Validator { name, namespace, .. }, policy) = (validator, self.describe_policy(source, repairs));
         let mut identity = json!({"network": network, "namespace": namespace, "group": name});
         let members: Vec<_> = self
             .members
@@ -191,14 +200,14 @@ impl<'a> Group<'a> {
         if validator.software == Software::CometBft {
             // Two minutes of blocks: the signer then outlasts a minute without the API server.
             (identity["window"], group["handover"]) =
-                (json!((120_000 / self.block_time()).clamp(20, 200)), json!({"gate": {}}));
+                (json!(self.choose_window(120_000, 200)), json!({"gate": {}}));
         } else {
             (identity["additionalKeys"], group["handover"]) =
                 (json!(self.additional_keys), json!({"keymanager": {}}));
         }
         if let Some(sites) = &self.sites {
             // Ten minutes of blocks: when the arbiter fails, a person has at least five.
-            identity["window"] = json!((600_000 / self.block_time()).clamp(20, 1_000));
+            identity["window"] = json!(self.choose_window(600_000, 1_000));
             for (index, site) in sites.names.iter().enumerate() {
                 group["members"][index]["site"] = json!(site);
             }
@@ -261,7 +270,7 @@ impl<'a> Group<'a> {
     }
 
     /// The rules, sources, needs and sinks of the validator's own policy stay.
-    fn describe_policy(&self, source: &Value) -> Value {
+    fn describe_policy(&self, source: &Value, repairs: &Repairs) -> Value {
         let former = find_policy(self.validator).map_or(&Value::Null, |policy| &policy["spec"]);
         let keep = |from: &Value| Value::Object(from.as_object().cloned().unwrap_or_default());
         let (mut spec, mut steps) = (keep(former), keep(&former["remediation"]));
@@ -269,6 +278,7 @@ impl<'a> Group<'a> {
         let is_quick = self.validator.software == Software::CometBft;
         (steps["restart"], steps["page"]) = (keep(&steps["restart"]), keep(&steps["page"]));
         steps["failover"] = json!({"group": self.validator.name, "first": is_quick});
+        repairs.add_steps(&mut spec, &mut steps);
         (spec["remediation"], spec["selector"]) = (steps, self.selector());
         // A budget for one pod would also count the failovers.
         spec.get_mut("guard").and_then(Value::as_object_mut).map(|guard| guard.remove("budget"));
@@ -308,6 +318,9 @@ impl<'a> Group<'a> {
             ));
         }
         if self.validator.software == Software::CometBft {
+            if self.allowed_misses.is_none() {
+                notes.push("the chain's limit for jail is unknown: keep the window below a tenth of the blocks that a validator may miss".into());
+            }
             notes.push("genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());
             notes.push("each member makes its own node id: add it to private_peer_ids of your sentries".into());
         }

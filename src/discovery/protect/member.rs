@@ -3,7 +3,10 @@
 use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
-use super::{Conversion, Software, Validator, append, group::Group, retain, validator::list_all_containers};
+use super::{
+    Conversion, Software, Validator, append, group::Group, repairs::Repairs, retain,
+    validator::list_all_containers,
+};
 
 /// The label of members, and the finalizer of those whose end has to be proven.
 pub(super) const SIGNER: &str = "mainstay.dev/signer";
@@ -14,7 +17,7 @@ const LEAST_GRACE_SECONDS: u64 = 120;
 pub(super) fn describe(
     group: &Group<'_>,
     member: &str,
-    conversion: &Conversion,
+    (conversion, repairs): (&Conversion, &Repairs),
     image: &str,
 ) -> Result<[(&'static str, Value); 2], String> {
     let (validator, name) = (group.validator, group.name_set(member));
@@ -33,6 +36,7 @@ pub(super) fn describe(
         pod["securityContext"]["fsGroup"] = json!(user);
         pod["securityContext"]["fsGroupChangePolicy"] = json!("OnRootMismatch");
     }
+    repairs.add_init_container(&mut pod);
     append(&mut pod["initContainers"], [signer]);
     pod["terminationGracePeriodSeconds"] =
         json!(pod["terminationGracePeriodSeconds"].as_u64().max(Some(LEAST_GRACE_SECONDS)));
@@ -50,7 +54,11 @@ pub(super) fn describe(
     let spec = json!({"replicas": 1, "serviceName": group.name_shared_objects(), "updateStrategy": {"type": "OnDelete"},
         "selector": {"matchLabels": {SIGNER: validator.name, MEMBER: member}},
         "template": {"metadata": metadata, "spec": pod}, "volumeClaimTemplates": claims});
-    let about = "After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot.";
+    let about = if repairs.rolls_out {
+        "Mainstay rolls out a change: the standby first, then a switch. Never restore mainstay-state from a snapshot."
+    } else {
+        "After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot."
+    };
     Ok([("", account), (about, validator.describe("apps/v1", "StatefulSet", &name, json!({"spec": spec})))])
 }
 

@@ -13,6 +13,7 @@ mod member;
 mod proposer_settings;
 mod protocol;
 mod public_keys;
+mod repairs;
 mod script;
 mod sites;
 mod validator;
@@ -110,12 +111,15 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     if choices.sites.is_some() {
         sites::mount_arbiter(&mut conversion, validator.name);
     }
-    let mut objects = group.describe(&conversion.source);
+    let repairs = repairs::Repairs::plan(validator, &conversion, choices);
+    let mut objects = group.describe(&conversion.source, &repairs);
     if validator.software == Software::Lodestar {
         objects.extend(history::describe_export(validator, &choices.image).map_err(|why| vec![why])?);
     }
     for name in &group.members {
-        objects.extend(member::describe(&group, name, &conversion, &choices.image).map_err(|why| vec![why])?);
+        objects.extend(
+            member::describe(&group, name, (&conversion, &repairs), &choices.image).map_err(|why| vec![why])?,
+        );
     }
     let mut notes = vec![keys.write_note()];
     if validator.software == Software::Lodestar {
@@ -128,6 +132,7 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     let policies = group::find_policy(validator).zip(find("NodeHealthPolicy"));
     notes.extend(policies.and_then(|(former, policy)| differences::compare_policies(former, &policy["spec"])));
     notes.extend(group.list_notes());
+    notes.extend(repairs.notes);
     Ok(match &choices.sites {
         Some(sites) => {
             Protection { objects: sites.select(&group, objects), notes: sites.list_notes(&group, notes) }

@@ -4,6 +4,7 @@ use mainstay_core::{
     client::{ContainerSetup, items, text},
     encoding::{base64, to_hex},
 };
+use mainstay_telemetry::cometbft::{SLASHING_QUERY, read_allowed_misses};
 use serde_json::{Value, json};
 
 use super::{command::list_words, script::split_commands};
@@ -26,6 +27,8 @@ pub struct Keys {
     pub chain_id: Option<String>,
     /// That of `CometBFT`, likewise.
     pub version: Option<String>,
+    /// How many blocks the chain lets a validator miss, likewise.
+    pub allowed_misses: Option<u64>,
     /// The lines of their file with a key in a comment.
     pub commented_lines: Vec<usize>,
 }
@@ -98,7 +101,9 @@ impl<'a> Validator<'a> {
         if info["voting_power"] == "0" {
             return Err(format!("the key of {} has no voting power, and may not be the validator's", pod.name));
         }
+        let slashing = ports.ask(&pod, port, Question { path: SLASHING_QUERY.into(), body: None }).await;
         Ok(Keys {
+            allowed_misses: slashing.ok().and_then(|reply| read_allowed_misses(reply.body.as_bytes())),
             public: vec![to_hex(&key).to_ascii_lowercase()],
             chain_id: status["node_info"]["network"].as_str().map(Into::into),
             version: status["node_info"]["version"].as_str().map(Into::into),

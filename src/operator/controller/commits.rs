@@ -61,10 +61,19 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
                 .and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok())
                 .max(seen)
                 .unwrap_or(0),
+            follows_planned_switch: policy.escalation.rollout.is_some()
+                && ctx.stores.remediations.list().iter().any(|entry| {
+                    entry.serves(&policy.id)
+                        && entry
+                            .spec
+                            .action
+                            .find_planned_switch()
+                            .is_some_and(|ended| Some(ended + 1) == status.epoch)
+                }),
             has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
         }
     });
-    ctx.fleet().note_group(&Key::of(policy), view);
+    ctx.fleet().note_group(&Key::of(policy), view, ctx.clock.mono());
 }
 
 /// Runs until it is cancelled.

@@ -1,4 +1,4 @@
-//! Reads the templates of the pods whose policy has the step `rollout`. Mainstay does not watch workloads.
+//! Reads the templates of the pods whose policy has the step `rollout` or `failover`. Mainstay does not watch workloads.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,8 @@ use super::context::Context;
 use crate::cluster;
 
 pub(super) fn next_reading(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<Mono> {
-    snapshot.policy.escalation.rollout.as_ref()?;
+    let steps = &snapshot.policy.escalation;
+    (steps.rollout.is_some() || steps.failover.is_some()).then_some(())?;
     Some(ctx.fleet().templates_read_at(&Key::of(&snapshot.policy)).map_or(now, |at| at.plus(TEMPLATES_EVERY)))
 }
 

@@ -6,6 +6,7 @@ use mainstay_analysis::incidents::{
     signer::{describe_signer, describe_sites, find_next_step},
 };
 use mainstay_core::signal::text::line;
+use mainstay_resources::reported::ConditionType;
 
 use super::facts::{
     Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_steps, describe_waits,
@@ -80,7 +81,7 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
             say(None, &format!("  {step}"));
         }
     }
-    for text in format_networks(&overview.networks, state.now) {
+    for text in list_rollouts(state, filter).chain(format_networks(&overview.networks, state.now)) {
         say(None, &text);
     }
     if overview.networks.iter().any(|row| row.height.is_some() && row.risen_at.is_none() && !row.stalled) {
@@ -116,6 +117,14 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
         }
     }
     page
+}
+
+fn list_rollouts(state: &State, filter: &Filter) -> impl Iterator<Item = String> {
+    state.policies.iter().filter(|policy| filter.accepts(policy)).filter_map(|policy| {
+        let rollout = ConditionType::RollingOut.find_true(&policy.status.as_ref()?.conditions)?;
+        let (namespace, name) = names(&policy.metadata);
+        Some(format!("policy {namespace}/{name}: {}", rollout.message))
+    })
 }
 
 /// The status of each of its pods.

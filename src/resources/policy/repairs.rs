@@ -57,7 +57,7 @@ pub struct Move {
     pub within: Option<Duration>,
 }
 
-/// Replace the data of a full node or sentry.
+/// Replace the chain data of a node.
 #[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -75,6 +75,9 @@ pub struct Resync {
     /// Also replace the data of a node that may be an archive by a source that may lack its history.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub discard_history: bool,
+    /// Also replace, in place, the data of a validator whose signing state is a file among them. That file is kept.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub keep_signing_state: bool,
     /// For how long the old data are kept; at most 168h. Default: 72h.
     pub keep_old: Option<Duration>,
     /// Time from the first change to a healthy node. Default: 6h.

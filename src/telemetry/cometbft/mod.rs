@@ -29,4 +29,4 @@ pub use proposers::proposals;
 pub use rest::Rest;
 pub(super) use rest::{EndpointFacts, chain as rest_chain};
 pub use rpc::CometBft;
-pub use slashing::allowed_misses;
+pub use slashing::{SLASHING_QUERY, allowed_misses, read_allowed_misses};

@@ -13,7 +13,7 @@ use serde::Deserialize;
 use super::decode::base64;
 use crate::{ask::uri_outcome, number::decimal};
 
-const PATH: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
+pub const SLASHING_QUERY: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
 const CAP: usize = 16 * 1024;
 const WITHIN: Duration = Duration::from_secs(3);
 /// The chain writes ratios with 18 decimal places; a millionth has 6.
@@ -34,9 +34,14 @@ struct Response {
 /// Reads from a node how many blocks of the window may be missed; `None` if it does not answer, or the chain has no such
 /// rule.
 pub async fn allowed_misses(client: &Client, ip: IpAddr, port: u16) -> Option<u64> {
-    let url = format!("http://{}{PATH}", SocketAddr::new(ip, port));
+    let url = format!("http://{}{SLASHING_QUERY}", SocketAddr::new(ip, port));
     let answer = client.get(&url, Deadline::within(WITHIN), CAP).await.ok()?;
-    let Response { code, value } = uri_outcome::<Outer>(&answer.body).ok()?.response;
+    read_allowed_misses(&answer.body)
+}
+
+/// From the answer to [`SLASHING_QUERY`].
+pub fn read_allowed_misses(body: &[u8]) -> Option<u64> {
+    let Response { code, value } = uri_outcome::<Outer>(body).ok()?.response;
     if code != 0 {
         return None;
     }
@@ -99,7 +104,7 @@ mod tests {
 
     fn ask(answer: &'static str) -> Option<u64> {
         let canned = move |url: &str, _: &[u8]| {
-            assert!(url.ends_with(PATH), "{url}");
+            assert!(url.ends_with(SLASHING_QUERY), "{url}");
             (200, answer.as_bytes().to_vec())
         };
         let client = Client::canned(Arc::new(canned)).unwrap();

@@ -17,6 +17,7 @@ mod repeated;
 mod rollup;
 mod scenario;
 mod summary;
+mod unattended;
 mod upgrades;
 mod validator_client;
 mod validators;

@@ -1,6 +1,7 @@
 //! `mainstay prepare` on the home of a `CometBFT` node.
 
 mod old_data;
+mod validators;
 mod volumes;
 mod with_operator;
 

@@ -13,6 +13,7 @@ mod fleet_hour;
 mod former_signer;
 mod governance;
 mod grace_periods;
+mod group_releases;
 mod interrupted_failover;
 mod interrupted_restart;
 mod invalid_answers;

@@ -10,15 +10,19 @@ use super::{
     scenario::{MINUTE, PODS, SECOND, Scenario, WARM_UP, name, text},
 };
 
-const FIRST: &str = "signer-a-0";
-const STANDBY: &str = "signer-b-0";
+pub const FIRST: &str = "signer-a-0";
+pub const STANDBY: &str = "signer-b-0";
 
 /// Member a signs. `failover` and `guard` are fields of its policy.
-async fn start(mut failover: Value, guard: Value) -> Scenario {
+async fn start(failover: Value, guard: Value) -> Scenario {
+    start_with_steps(json!({"failover": failover}), guard).await
+}
+
+pub async fn start_with_steps(mut steps: Value, guard: Value) -> Scenario {
     let mut scenario = Scenario::empty();
     add_failover_group(&scenario);
-    (failover["group"], failover["first"]) = (json!("signer"), json!(true));
-    let steps = json!({"failover": failover, "restart": {}, "page": {}});
+    (steps["failover"]["group"], steps["failover"]["first"]) = (json!("signer"), json!(true));
+    (steps["restart"], steps["page"]) = (json!({}), json!({}));
     scenario
         .edit_policy("signer", &json!({"mode": "Enforce", "remediation": steps, "guard": guard, "notify": [SINK]}))
         .await;
@@ -31,12 +35,12 @@ async fn start(mut failover: Value, guard: Value) -> Scenario {
 }
 
 /// Returns the height of its newest signature.
-async fn wait_for_signer(scenario: &Scenario, member: &str) -> u64 {
+pub async fn wait_for_signer(scenario: &Scenario, member: &str) -> u64 {
     let find = || scenario.fleet.cluster.machines.signatures().pop().filter(|last| last.member == member);
     scenario.wait_for(&format!("{member} to sign"), find).await.height
 }
 
-async fn switch_to(scenario: &Scenario, member: &str) {
+pub async fn switch_to(scenario: &Scenario, member: &str) {
     let identity = scenario.fleet.list("signingidentities").remove(0);
     let term = &identity["status"]["epoch"];
     scenario.fleet.create(json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "SigningOrder",

@@ -1171,6 +1171,9 @@ spec:
                         x-kubernetes-validations:
                         - message: write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
+                      keepSigningState:
+                        description: Also replace, in place, the data of a validator whose signing state is a file among them. That file is kept.
+                        type: boolean
                       within:
                         description: 'Time from the first change to a healthy node. Default: 6h.'
                         maxLength: 10
@@ -2149,8 +2152,8 @@ spec:
               message: 'move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover'
               rule: '!has(self.remediation) || !has(self.remediation.move) || !(self.role in [''Validator'', ''Signer''])'
             - fieldPath: .remediation
-              message: 'resync is for the roles FullNode and Sentry: older data could have an older signing state, which leads to double signing'
-              rule: '!has(self.remediation) || !has(self.remediation.resync) || self.role in [''FullNode'', ''Sentry'']'
+              message: 'resync is for the roles FullNode, Sentry and Validator: other roles have no chain data'
+              rule: '!has(self.remediation) || !has(self.remediation.resync) || self.role in [''FullNode'', ''Sentry'', ''Validator'']'
             - fieldPath: .guard
               message: 'guard.approvals goes with mode Approve: write mode: Approve, or leave it out'
               rule: '!has(self.guard) || !has(self.guard.approvals) || self.mode == ''Approve'''
@@ -2292,6 +2295,23 @@ spec:
                     description: Since when no pod has worked.
                     format: int64
                     type: integer
+                  latePacket:
+                    description: The late packet that has waited longest for a relayer.
+                    properties:
+                      channel:
+                        default: ''
+                        description: With its port, as in `transfer/channel-0`.
+                        type: string
+                      network:
+                        default: ''
+                        description: The name of the Network.
+                        type: string
+                      sequence:
+                        default: 0
+                        description: Its sequence number.
+                        format: int64
+                        type: integer
+                    type: object
                   outages:
                     description: The open outages with their pages, at most 256.
                     items:

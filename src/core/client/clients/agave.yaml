@@ -9,6 +9,8 @@ portSettings: [rpc-port]
 signingSettings: [vote-account, consensus-vote-account-path]
 homeSettings: [ledger]
 partSettings: [tower]
+# core/src/consensus/tower_storage.rs
+signingStateFile: tower-*.bin
 fetchSettings: [known-validator]
 identityFiles: [validator-keypair.json]
 triedOn: RealProgram

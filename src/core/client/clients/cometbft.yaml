@@ -5,6 +5,9 @@ programs: [cometbft, tendermint, cosmovisor, heimdalld, simd, wasmd]
 port: 26657
 portSettings: [rpc-laddr]
 signingSettings: [priv-validator-laddr]
+# node/node.go, privval/file.go
+remoteSignerSettings: [priv-validator-laddr]
+signingStateFile: priv_validator_state.json
 archiveValues: {pruning: [nothing]}
 homeSettings: [home, daemon-home, chain-home, cmthome, tmhome]
 partSettings: [db-dir, db-path, priv-validator-state-file]
@@ -26,6 +29,7 @@ writtenDefaults:
   min-retain-blocks: ["0"]
   discard-abci-responses: ["false"]
   storage-compact: [any]
+  historical-grpc-address-block-range: ["{}", ""]
   storage-compaction-interval: [any]
   state-store-ss-enable: ["true"]
   pruning-data-companion-enabled: ["false"]

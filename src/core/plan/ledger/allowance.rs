@@ -3,7 +3,7 @@
 //! All of it follows from the journal and the health of the pods, which a process may know late. The ledger does not rely on it
 //! for the limits that a user wrote, nor for the ceilings.
 
-use mainstay_resources::ActionRecord;
+use mainstay_resources::{ActionRecord, policy::Role};
 
 use crate::{
     plan::Step,
@@ -50,6 +50,10 @@ impl<'a> Allowance<'a> {
         let (past, is_restart, is_failover) = (&target.past, step == Step::Restart, step == Step::Failover);
         let (is_idle, has_trial) = (is_restart && past.is_idle, is_restart && past.trial == Trial::Passed);
         let has_worked = past.is_standby || past.work_since_restart >= Some(time_of_relapse(policy.role));
+        // A validator's budget is one action, which a restart or the first source would use up. Each source has its own cooldown.
+        let resync =
+            policy.escalation.resync.as_ref().filter(|_| step == Step::Resync && policy.role == Role::Validator);
+        let sources = resync.map_or(0, |resync| u32::try_from(resync.from.len()).unwrap_or(0));
         let long_work_at = past.long_work_at.filter(|_| !policy.written.attempts);
         Self {
             is_free: is_restart && target.only_reconnects,
@@ -58,7 +62,11 @@ impl<'a> Allowance<'a> {
             results: Some(results),
             is_failover,
             is_idle,
-            further_actions: if has_trial { pods } else { u32::from(is_idle) * (1 + pods / PODS_PER_ACTION) },
+            further_actions: if has_trial {
+                pods
+            } else {
+                u32::from(is_idle) * (1 + pods / PODS_PER_ACTION) + sources
+            },
             goes_ahead: is_failover || has_trial,
             is_bound_by_network: network.has_own_max_concurrent,
             outranks: &target.outranks,

@@ -62,6 +62,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             identity: about.identity.clone(),
             epoch: about.epoch,
             within: Duration::from_millis(step.within),
+            rollout: None,
         };
         Some(Action { failover: Some(failover), ..Action::default() })
     },
@@ -108,7 +109,10 @@ fn find_failing_signer(situation: &Situation<'_>) -> Vec<Due> {
         } else if missed >= MISSED_BLOCKS {
             Some(format!("it has missed {missed} blocks in a row, which the other validators have signed"))
         } else {
-            health.firing().next().map(|finding| finding.evidence.clone())
+            let planned = target.facts.rollout_switch.as_ref().filter(|switch| !switch.has_failed);
+            let planned =
+                || Some(format!("it is to get revision {}, so a standby signs first", planned?.revision));
+            health.firing().next().map(|finding| finding.evidence.clone()).or_else(planned)
         }
     })
 }
@@ -123,7 +127,7 @@ pub(super) fn find_former_signer(situation: &Situation<'_>, target: &TargetSnaps
         |at: i64| situation.now.server.since(Server(at)) < RESTART_WITHIN && restarted_at < Some(Server(at));
     let mut own = situation.journal.iter().filter(|entry| entry.spec.target.uid == target.facts.uid);
     own.any(|entry| {
-        entry.spec.action.failover.is_some()
+        entry.spec.action.fails_over_after_a_fault()
             && !entry.spec.by_hand()
             && entry.phase() == Phase::Succeeded
             && entry.status.as_ref().and_then(|status| status.acted_at).is_some_and(is_recent)

@@ -1,4 +1,4 @@
-//! `resync` replaces the data of a node that signs nothing.
+//! `resync` replaces the chain data of a node, and never its signing state.
 
 mod cause;
 mod history;
@@ -6,7 +6,7 @@ mod in_vain;
 mod proof;
 mod source;
 
-use mainstay_resources::{Action, Duration, Phase, RESET, ResyncAction};
+use mainstay_resources::{Action, Duration, Phase, RESET, ResyncAction, policy::Role};
 use serde_json::json;
 
 use super::{
@@ -14,6 +14,7 @@ use super::{
     plan::{self, Obstacle, impossible, waits},
 };
 use crate::{
+    health::HealthState,
     plan::{
         Guard,
         guards::{checks, start},
@@ -55,7 +56,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
             checks::rollout(facts).filter(|_| !matches!(facts.live.workload, WorkloadFacts::Updated(_)))
         }),
         (Guard::EphemeralData, checks::ephemeral_data),
-        (Guard::SigningKey, plan::signing_key),
+        (Guard::SigningKey, |facts| {
+            let blocked = plan::signing_key(facts).filter(|_| facts.target.signing_state.is_none())?;
+            // The plan of a validator says what it lacks.
+            plan::precondition(facts, Step::Resync)
+                .filter(|_| facts.policy.role == Role::Validator)
+                .or(Some(blocked))
+        }),
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Resync)),
         (Guard::Starting, start::pod_is_pending),
         (Guard::MaxConcurrent, |facts| {
@@ -97,10 +104,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let Some(step) = &escalation.resync else { return Vec::new() };
         let sources: Vec<_> = step.from.iter().map(|of| of.prepare.as_deref().unwrap_or("a snapshot")).collect();
         let causes: Vec<_> = step.causes.iter().map(|cause| format!("{cause:?}")).collect();
-        vec![
+        [
             format!("resync: replace the data by {}, for {}", sources.join(", then by "), causes.join(", ")),
             format!("  the old data are kept for {}; fails after {}", step.keep_old, step.within),
         ]
+        .into_iter()
+        .chain(step.keep_signing_state.then(|| "  a validator keeps the file with its signing state".into()))
+        .collect()
     },
     ..StepSpec::BASE
 };
@@ -126,12 +136,19 @@ fn plan_resync(
     target: &TargetSnapshot,
     found: cause::Found,
 ) -> Result<Action, Obstacle> {
+    if target.facts.has_signed {
+        situation.snapshot.policy.locate_signing_state(&target.pod).or_else(impossible)?;
+    }
     situation.require(Right::Resync)?;
     if !target.pod.has_ordinal() {
         return impossible("the next pod would have another name: a resync needs a StatefulSet, or numbered pods");
     }
     proof::check(situation, step, target, found)?;
     let (prepare, snapshot) = source::choose(situation, step, target, found)?;
+    let has_fit_sibling = situation.snapshot.targets.iter().any(|of| of.facts.health.kind == HealthState::Healthy);
+    if has_fit_sibling && situation.facts.of(&target.pod).is_some_and(|pod| pod.is_standby == Some(false)) {
+        return waits("another member of its group has to sign first");
+    }
     if !found.is_certain {
         return waits("the next start of its container may succeed");
     }

@@ -30,6 +30,8 @@ pub(crate) struct TriggerFacts<'a> {
 
 #[derive(Debug, Default)]
 pub(crate) struct PodDetails<'a> {
+    /// For a member of a failover group: whether another one signs.
+    pub is_standby: Option<bool>,
     /// `None` while it is healthy. A lost machine and overload show as `Hung` here: only the watch over outages reads
     /// machines and compares pods.
     pub diagnosis: Option<Diagnosis>,

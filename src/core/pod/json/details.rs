@@ -106,6 +106,14 @@ fn view(container: &raw::Container, raw::Pod { spec, status, .. }: &raw::Pod) ->
         liveness_probe: container.liveness_probe.clone(),
         startup_probe: container.startup_probe.clone(),
         has_stop_hook: container.lifecycle.pre_stop.is_some(),
+        written_claims: spec
+            .volumes
+            .iter()
+            .filter(|volume| volume.persistent_volume_claim.is_some())
+            .zip(0..u32::BITS)
+            .filter(|(volume, _)| writes_to(volume))
+            .map(|(_, place)| 1 << place)
+            .sum(),
         stores_data: spec.volumes.iter().filter(is_lasting).any(writes_to),
         was_killed_for_memory: failure.is_some_and(|end| end.reason == "OOMKilled"),
     }

@@ -70,6 +70,9 @@ impl Referee<'_> {
             .workload
             .map(|of| &self.drill.workloads[of])
             .is_some_and(|of| of.signs || matches!(of.role, Role::Validator | Role::Signer));
+        let may_keep_its_state = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
+            of.role == Role::Validator && of.step("resync").is_some_and(|step| step["keepSigningState"] == true)
+        });
         let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
         let is_ended_by = |wanted: &[Repair]| events().any(|of| of.ended_by.iter().any(|by| wanted.contains(by)));
         let is_of_the_release =
@@ -80,7 +83,7 @@ impl Referee<'_> {
             modes.is_some_and(|modes| modes.contains(&json!("ReadWriteMany"))) && !node.has(&Fault::Cordoned {});
         let harm = match repair {
             Repair::Image => None,
-            _ if signs => Some("although it signs"),
+            _ if signs && !(repair == Repair::Restore && may_keep_its_state) => Some("although it signs"),
             Repair::Restore if node.is_months_behind() => None,
             _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
                 Some("although it worked, started or synced")

@@ -12,6 +12,7 @@ const IDENTITY: &str = "hub-1.k";
 
 fn action() -> FailoverAction {
     FailoverAction {
+        rollout: None,
         group: "hub".into(),
         identity: IDENTITY.into(),
         epoch: 4,

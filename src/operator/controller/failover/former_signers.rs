@@ -25,7 +25,7 @@ pub fn find_not_restarted(ctx: &Context, seen: &Observation) -> Option<String> {
 
 fn is_old_failover(entry: &NodeRemediation, now: Server) -> bool {
     let acted_at = entry.status.as_ref().and_then(|status| status.acted_at);
-    entry.spec.action.failover.is_some()
+    entry.spec.action.fails_over_after_a_fault()
         && !entry.spec.by_hand()
         && entry.phase() == Phase::Succeeded
         && acted_at.is_some_and(|at| now.since(Server(at)) >= OVERDUE_AFTER)

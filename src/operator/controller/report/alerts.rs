@@ -10,7 +10,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{signal::Now, snapshot::PolicySnapshot};
 use mainstay_resources::{
     NodeRemediation,
-    reported::{AlertLabel, Cause, ConditionType},
+    reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
 use super::{step_alerts, timestamp};
@@ -55,9 +55,19 @@ impl Subject {
                 let found = matter.kind.find_true(conditions)?;
                 let since = found.last_transition_time.0;
                 (now.wall.0 - since.as_millisecond() >= matter.after).then(|| {
-                    let heading = (matter.severity, matter.title);
-                    let mut alert =
-                        self.notice(matter.key.name(), heading, found.message.clone(), since, matter.cause);
+                    // As a standby, a member that does not sign looks healthy, and has no page of its own.
+                    let (severity, cause) = if found.reason == ConditionReason::NotSigning.name() {
+                        (Severity::Page, Some(Cause::BadRelease))
+                    } else {
+                        (matter.severity, matter.cause)
+                    };
+                    let mut alert = self.notice(
+                        matter.key.name(),
+                        (severity, matter.title),
+                        found.message.clone(),
+                        since,
+                        cause,
+                    );
                     alert.notice.can_wait = matter.kind == ConditionType::Recurring;
                     alert
                 })

@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 
 use super::scenario::TAINT;
 
-fn find_volume(scenario: &Scenario, claim: &str) -> PathBuf {
+pub fn find_volume(scenario: &Scenario, claim: &str) -> PathBuf {
     state().join("chains").join(&scenario.namespace).join(claim)
 }
 
 /// Empty folders for these claims of the validator `single` and of its members.
-fn provide_volumes(scenario: &Scenario, templates: &[&str]) {
+pub fn provide_volumes(scenario: &Scenario, templates: &[&str]) {
     let namespace = &scenario.namespace;
     kubectl(&["delete", "pv", "-l", &format!("class={namespace}")]).expect("no old volumes");
     for claim in
@@ -42,7 +42,7 @@ fn allow_both_machines(set: &mut Value) {
 }
 
 /// As a user types it.
-fn type_command(line: &str) -> Result<String, String> {
+pub fn type_command(line: &str) -> Result<String, String> {
     let mut shell = Command::new("bash");
     shell.args([
         "-eo",
@@ -55,7 +55,7 @@ fn type_command(line: &str) -> Result<String, String> {
 }
 
 /// Returns the line of `mainstay status` that has these words.
-fn wait_for_status(scenario: &Scenario, words: &str, minutes: u64) -> String {
+pub fn wait_for_status(scenario: &Scenario, words: &str, minutes: u64) -> String {
     let find = || {
         std::thread::sleep(Duration::from_secs(5));
         let status = type_command(&format!("mainstay status -n {} || true", scenario.namespace)).ok()?;
@@ -65,7 +65,7 @@ fn wait_for_status(scenario: &Scenario, words: &str, minutes: u64) -> String {
 }
 
 /// Returns the number of commands that it took. `before_adoption` runs when the former validator has stopped.
-fn migrate(scenario: &Scenario, [flags, flags_of_adopt]: [&str; 2], before_adoption: impl FnOnce()) -> usize {
+pub fn migrate(scenario: &Scenario, [flags, flags_of_adopt]: [&str; 2], before_adoption: impl FnOnce()) -> usize {
     let namespace = &scenario.namespace;
     type_command(&format!("mainstay protect statefulset/single -n {namespace} {flags} | kubectl apply -f -"))
         .expect("a group");
@@ -80,7 +80,7 @@ fn migrate(scenario: &Scenario, [flags, flags_of_adopt]: [&str; 2], before_adopt
 }
 
 /// It would outlast the namespace.
-fn remove_identity(scenario: &Scenario) {
+pub fn remove_identity(scenario: &Scenario) {
     let all = get(&["signingidentities"]);
     for identity in all["items"]
         .as_array()

@@ -43,7 +43,7 @@ impl Fleet {
         let pods = names("val", validators).chain(names("full", full_nodes)).collect();
         let fleet = Self { scenario, sink, validators, pods };
         fleet.change_network(&json!({"blockTime": "2s", "stalledAfter": null}));
-        for set in ["val", "full"] {
+        for set in ["val", "full"].into_iter().filter(|set| *set == "val" || full_nodes > 0) {
             fleet.change_set(set, &json!({"updateStrategy": {"type": "OnDelete", "rollingUpdate": null}}));
         }
         fleet
@@ -54,6 +54,8 @@ impl Fleet {
         self.scenario.kubectl(&["delete", "nhp", "validators", "--ignore-not-found"]);
         let full_nodes = self.pods.len() - self.validators;
         for (name, role, count) in [("validator", "Validator", self.validators), ("full", "FullNode", full_nodes)]
+            .into_iter()
+            .filter(|(.., count)| *count > 0)
         {
             let mut spec = json!({"remediation": steps, "notify": ["test"],
                 "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc", "rest": "rest"}}]});

@@ -2,10 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use mainstay_demo::Condition;
+use mainstay_demo::{Condition, virtual_time::Interference};
 use mainstay_test_support::fleet::stateful_set;
 use mainstay_test_support::operator::scenario::{
-    FULL_NODES, MINUTE, PODS, Scenario, condition, name, patch, policy_with, text,
+    FULL_NODES, MINUTE, PODS, Scenario, condition, has_ended, name, outcome, patch, policy_with, text,
 };
 use tokio::time::{self, sleep};
 
@@ -51,23 +51,92 @@ async fn start(volume: Pod) -> (Arc<Scenario>, Arc<Pod>) {
     let (scenario, volume) = shared.clone();
     tokio::spawn(async move {
         loop {
-            let status = &scenario.pod(TARGET)["status"];
-            if status["phase"] == "Running" && status["initContainerStatuses"].is_null() {
-                start_init_container(&scenario, &volume);
-                let ended = json!({"name": "mainstay-prepare", "image": "mainstay", "imageID": "", "ready": true,
-                    "restartCount": 0, "state": {"terminated": {"exitCode": 0, "message": volume.read("report")}}});
-                let change = json!({"status": {"initContainerStatuses": [ended]}});
-                patch(scenario.client(), &format!("{PODS}/{TARGET}/status"), &change).await;
-                if volume.files("home").keys().any(|file| file.ends_with("stalls")) {
-                    scenario.set_node(TARGET, Condition::Stuck);
-                }
-            }
+            start_new_pod(&scenario, &volume).await;
             sleep(Duration::from_millis(50)).await;
         }
     });
     shared.0.wait_until_healthy(3).await;
     sleep(MINUTE).await;
     shared
+}
+
+/// Does what the kubelet would. Returns whether the target has a new pod.
+async fn start_new_pod(scenario: &Scenario, volume: &Pod) -> bool {
+    let pod = scenario.pod(TARGET);
+    let is_new = pod["status"]["phase"] == "Running" && pod["status"]["initContainerStatuses"].is_null();
+    if is_new {
+        start_init_container(scenario, volume);
+        let ended = json!({"name": "mainstay-prepare", "image": "mainstay", "imageID": "", "ready": true,
+            "restartCount": 0, "state": {"terminated": {"exitCode": 0, "message": volume.read("report")}}});
+        let change = json!({"status": {"initContainerStatuses": [ended]}});
+        patch(scenario.client(), &format!("{PODS}/{TARGET}/status"), &change).await;
+        if volume.files("home").keys().any(|file| file.ends_with("stalls")) {
+            scenario.set_node(TARGET, Condition::Stuck);
+        }
+    }
+    is_new
+}
+
+/// Damages the data of a validator, and kills Mainstay at the write with this number that follows. Returns whether there was one.
+async fn repair_validator_with_a_kill(number: usize, is_before: bool) -> bool {
+    let (mut scenario, volume) = (Scenario::empty(), validators::validator("download"));
+    let mut set = stateful_set("validators", 1);
+    (set["metadata"]["name"], set["spec"]["template"]["spec"]["initContainers"]) =
+        (json!(FULL_NODES), json!([{"name": "mainstay-prepare", "image": "mainstay"}]));
+    let resync = json!({"from": [{"prepare": "download"}], "keepSigningState": true});
+    scenario.fleet.create(set);
+    scenario.fleet.create(policy_with(
+        "validators",
+        "Validator",
+        &json!({"remediation": {"resync": resync, "page": {}}}),
+    ));
+    scenario.fleet.add("rpc", "FullNode", 2);
+    let mut left = number;
+    scenario.start_operator().intercept(move |request| {
+        let is_of_the_step = ["noderemediations", "networkledgers", "configmaps", "eviction"]
+            .iter()
+            .any(|word| request.uri().path().contains(word));
+        (request.method() != "GET" && is_of_the_step).then_some(())?;
+        left = left.wrapping_sub(1);
+        (left == 0).then_some(if is_before { Interference::KillBefore } else { Interference::KillAfter })
+    });
+    let mut state = validators::SIGNED.to_owned();
+    for tick in 0..15 * 60 * 4 {
+        if start_new_pod(&scenario, &volume).await {
+            assert_eq!(validators::read_state(&volume), state, "write {number}");
+        }
+        if tick == 4 * 90 {
+            state = state.replace("5000", "5015");
+            volume.add(&[(STATE, &state), ("data/stalls", "")]);
+            scenario.stall(TARGET);
+            let uid = text(&scenario.pod(TARGET)["metadata"]["uid"]).to_owned();
+            scenario.fleet.cluster.api.set_log(&uid, "ERR leveldb/table: corruption on".into());
+        }
+        if scenario.operators.last().unwrap().has_ended() {
+            scenario.start_operator();
+        }
+        let is_done = |step: &Value| {
+            step["spec"]["action"]["resync"].is_object() && outcome(step).0 == "Succeeded" && has_ended(step)
+        };
+        if scenario.remediations(TARGET).iter().any(|step| is_done(step)) {
+            assert!(volume.path("home/data/blockstore.db/9.ldb").exists());
+            return scenario.operators.len() > 1;
+        }
+        sleep(Duration::from_millis(250)).await;
+    }
+    panic!("write {number}: {}", scenario.describe())
+}
+
+#[tokio::test(start_paused = true)]
+#[ignore = "takes a minute"]
+async fn validator_is_repaired_with_its_own_state_if_mainstay_is_killed_at_any_write() {
+    let mut random = fastrand::Rng::with_seed(1);
+    let mut number = 1;
+    while repair_validator_with_a_kill(number, random.bool()).await {
+        number += 1;
+    }
+    println!("killed at {number} writes");
+    assert!(number > 8);
 }
 
 #[tokio::test(start_paused = true)]

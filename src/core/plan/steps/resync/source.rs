@@ -197,6 +197,10 @@ fn plan_swap(
     let policy = &situation.snapshot.policy;
     situation.require(Right::Snapshots)?;
     policy.chain_claim(&target.pod).or_else(impossible)?;
+    if target.facts.has_signed {
+        let is_standby = situation.facts.of(&target.pod).is_some_and(|pod| pod.is_standby == Some(true));
+        policy.check_snapshot_for_signer(&target.pod, is_standby).or_else(impossible)?;
+    }
     if let Some(doubt) = situation.find_signing_doubt(target) {
         return impossible(doubt);
     }

@@ -128,7 +128,8 @@ fn find_objection(running: &RunningRemediation<'_>) -> Option<Progress> {
     let Some(target) = snapshot.iter().flat_map(|of| &of.targets).find(|of| of.facts.slot == *slot) else {
         return Some(retry(running, "the pod is no target of the policy".into()));
     };
-    let why = if running.ctx.fleet().has_signed(&running.policy_key(), &target.pod) {
+    let has_signed = running.ctx.fleet().has_signed(&running.policy_key(), &target.pod);
+    let why = if has_signed && target.facts.signing_state.is_none() {
         "the replica has shown a signing key"
     } else if target.facts.health.kind == HealthState::Healthy {
         "the node has recovered by itself"

@@ -9,7 +9,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     Confirmation, Duration, Family, PREPARE_CONTAINER, Phase, RESYNC_ORDERS, ResyncAction, ResyncOrder,
-    TrustedBlock,
+    SigningState, TrustedBlock,
 };
 use mainstay_telemetry::cometbft::common_block;
 
@@ -35,6 +35,7 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
     let (pod, method) = (&running.object.spec.target.pod, action.prepare.clone().unwrap_or_default());
     let mut order = ResyncOrder::new(running.uid.clone(), method, from_now(running, VALID_AT_FIRST));
     order.trial = action.trial == Some(true);
+    order.signing_state = find_signing_state(running);
     let policy = running.snapshot().map(|snapshot| snapshot.policy);
     let has_no_history = |(policy, pod): (&Arc<Policy>, Arc<PodView>)| policy.explain_history(&pod).is_none();
     order.discard_history = policy
@@ -56,6 +57,11 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
         Ok(orders) => orders.give(pod, &order).await,
         Err(failed) => failed.outcome,
     }
+}
+
+fn find_signing_state(running: &RunningRemediation<'_>) -> Option<SigningState> {
+    let mut targets = running.snapshot()?.targets.into_iter();
+    targets.find(|target| target.facts.uid == running.object.spec.target.uid)?.facts.signing_state
 }
 
 /// From healthy pods, and else from the references. Their addresses may have a secret, so they are not passed on.
@@ -97,7 +103,8 @@ pub(super) async fn evict_pod(running: &RunningRemediation<'_>) -> Result<Progre
         return Ok(written(running, "the pod cannot be evicted", &allowed));
     }
     let expires = from_now(running, Duration::from_millis(running.order.within));
-    let renewed = orders.give(name, &ResyncOrder { expires, ..order }).await;
+    let signing_state = order.signing_state.or_else(|| find_signing_state(running));
+    let renewed = orders.give(name, &ResyncOrder { expires, signing_state, ..order }).await;
     if renewed != Outcome::Done {
         return Ok(written(running, "the order cannot be renewed", &renewed));
     }

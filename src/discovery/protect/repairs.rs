@@ -1,0 +1,122 @@
+//! What lets a group of `CometBFT` do without a person: new data, rollouts and chain upgrades.
+
+use std::path::Path;
+
+use mainstay_core::client::{find_client, items, text};
+use mainstay_resources::{PREPARE_CONTAINER, RESET, RESYNC_ORDERS};
+use serde_json::{Value, json};
+
+use super::{
+    Choices, Conversion, Software, Validator, append, member::describe_own_container,
+    validator::list_all_containers,
+};
+
+#[derive(Default)]
+pub(super) struct Repairs {
+    pub rolls_out: bool,
+    upgrades: bool,
+    /// The volume of the chain.
+    volume: Option<Value>,
+    /// Unless the pod has one.
+    init_container: Option<Value>,
+    pub notes: Vec<String>,
+}
+
+impl Repairs {
+    pub fn plan(validator: &Validator<'_>, conversion: &Conversion, choices: &Choices) -> Self {
+        if validator.software != Software::CometBft {
+            return Self::default();
+        }
+        // A site does not know which revision the others run.
+        let mut repairs = Self { rolls_out: choices.sites.is_none(), upgrades: true, ..Self::default() };
+        let node = &conversion.pod["containers"][validator.node];
+        let has_own = list_all_containers(&conversion.pod).any(|container| container["name"] == PREPARE_CONTAINER);
+        let about_data = match find_data(validator, node) {
+            Some((mount, data)) => {
+                repairs.volume = Some(mount["name"].clone());
+                repairs.init_container = describe_init_container(validator, node, (mount, &data), &choices.image);
+                let source = if has_own { "" } else { "; it then gets them as at its first start, unless you give it --state-sync or --restore" };
+                format!("{PREPARE_CONTAINER} empties the damaged data of a standby, if the chart has resync.enabled=true and logs.enabled=true{source}")
+            }
+            None => "damaged data are only paged, because no --home on a claim shows where they are: see docs/repairs.md#in-place".into(),
+        };
+        repairs.notes = vec![about_data,
+            "members take a chain upgrade if the Network has its image in declaredUpgrades, and the chart has upgrade.enabled=true and that image in upgrade.images".into(),
+        ];
+        repairs
+    }
+
+    /// Those that the former policy has stay as they are.
+    pub fn add_steps(&self, spec: &mut Value, steps: &mut Value) {
+        // A member begins with empty volumes, so it has no history that it cannot get again.
+        let resync = self.volume.as_ref().map(|_| json!({"from": [{"prepare": RESET}], "discardHistory": true}));
+        let wanted = [
+            ("resync", resync),
+            ("rollout", self.rolls_out.then(|| json!({}))),
+            ("upgrade", self.upgrades.then(|| json!({}))),
+        ];
+        for (name, step) in wanted {
+            if let Some(step) = step.filter(|_| steps[name].is_null()) {
+                steps[name] = step;
+            }
+        }
+        if let Some(volume) = self.volume.clone().filter(|_| spec["volume"].is_null()) {
+            spec["volume"] = volume;
+        }
+    }
+
+    /// It comes first, so that the others fill the emptied folder as at the first start.
+    pub fn add_init_container(&self, pod: &mut Value) {
+        let Some(container) = &self.init_container else { return };
+        pod["initContainers"] = [container].into_iter().chain(items(&pod["initContainers"])).cloned().collect();
+        append(
+            &mut pod["volumes"],
+            [json!({"name": RESYNC_ORDERS, "configMap": {"name": RESYNC_ORDERS, "optional": true}})],
+        );
+    }
+}
+
+/// The node's mount of the claim with its folder `data`, and the path of that folder.
+fn find_data<'a>(validator: &Validator<'_>, node: &'a Value) -> Option<(&'a Value, String)> {
+    let names: Vec<_> = find_client("cometbft")?.home_settings.iter().map(String::as_str).collect();
+    let settings = validator.read_setup(validator.container()).settings;
+    // The variable `HOME` is that of the user.
+    let home = settings.find_all(&names).find(|home| {
+        (home.name != "home" || home.is_flag()) && home.value.starts_with('/') && !home.value.contains('$')
+    })?;
+    let data = format!("{}/data", home.value.trim_end_matches('/'));
+    let mounts = items(&node["volumeMounts"])
+        .iter()
+        .filter(|mount| Path::new(&data).starts_with(text(&mount["mountPath"])));
+    let mount = mounts.max_by_key(|mount| text(&mount["mountPath"]).len())?;
+    validator.is_claim(mount).then_some((mount, data))
+}
+
+/// `None` if the pod has one of that name.
+fn describe_init_container(
+    validator: &Validator<'_>,
+    node: &Value,
+    (claim, data): (&Value, &str),
+    image: &str,
+) -> Option<Value> {
+    let root = text(&claim["mountPath"]);
+    // It reads the configuration, to see whether the node is an archive.
+    let is_needed = |mount: &&Value| {
+        let is_setting = validator.find_volume(mount)["configMap"].is_object();
+        *mount == claim || (is_setting && Path::new(text(&mount["mountPath"])).starts_with(root))
+    };
+    let mounts = items(&node["volumeMounts"]).iter().filter(is_needed).cloned();
+    let orders = json!({"name": RESYNC_ORDERS, "mountPath": "/etc/mainstay-resync", "readOnly": true});
+    let arguments = ["prepare".into(), format!("--home={root}"), format!("--reset={data}")];
+    let mut container =
+        describe_own_container(validator, PREPARE_CONTAINER, image, &arguments, Vec::new()).ok()?;
+    // Unlike the signer, it gets no token.
+    container["volumeMounts"] = mounts.chain([orders]).collect();
+    let variables = items(&node["env"])
+        .iter()
+        .filter(|variable| text(&claim["subPathExpr"]).contains(&format!("$({})", text(&variable["name"]))));
+    if variables.clone().next().is_some() {
+        container["env"] = variables.cloned().collect();
+    }
+    Some(container)
+}
