@@ -8,6 +8,7 @@ mod begin;
 mod checkpoint;
 mod copies;
 mod files;
+mod links;
 mod names;
 mod old_data;
 mod record;

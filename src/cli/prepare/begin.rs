@@ -9,6 +9,7 @@ use super::{
     assessment::Assessment,
     configure_state_sync,
     copies::Copies,
+    links::{self, Links},
     now,
     old_data::OLD,
     record::{NEVER, Record, Saving, Stage},
@@ -44,8 +45,9 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     let (home, mut assessment) = (&args.home, Assessment::make(args, None));
     assessment.has_history_by_spec = order.may_have_history;
     let report = assessment.report();
-    if order.signing_state == Some(SigningState::File) {
-        signing_state::require(home, &assessment.survey)?;
+    // A state that cannot be kept blocks the step, and not the node.
+    if order.signing_state == Some(SigningState::File) && report.signing_state.is_some() {
+        signing_state::require(args, &assessment.survey)?;
     }
     let refusal = report
         .signs
@@ -76,6 +78,7 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     let signing_states = order.signing_state.map(|_| survey.used_states.clone());
     let record = Record {
         saving,
+        links: signing_states.as_ref().map(|_| links::list(home, survey)).unwrap_or_default(),
         signing_states,
         is_archive: assessment.may_be_archive(),
         ..new_record(order, stage, survey)
@@ -132,5 +135,6 @@ fn new_record(order: &ResyncOrder, stage: Stage, survey: &Survey) -> Record {
         is_archive: false,
         returns: None,
         signing_states: None,
+        links: Links::new(),
     }
 }

@@ -6,7 +6,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use super::files;
+use super::{
+    files,
+    links::{self, Links},
+};
 
 /// In bytes.
 const LARGEST_KEY: u64 = 1 << 20;
@@ -32,6 +35,13 @@ impl Copies {
 
     pub fn retain_missing(&mut self, root: &Path) {
         self.0.retain(|(path, ..)| !root.join(path).exists());
+    }
+
+    pub fn follow(mut self, root: &Path, links: &Links) -> Self {
+        for (path, ..) in &mut self.0 {
+            *path = links::follow(root, links, path);
+        }
+        self
     }
 
     /// Writes those that differ.

@@ -11,7 +11,7 @@ use std::{
 use mainstay_resources::Size;
 use serde::{Deserialize, Serialize};
 
-use super::files;
+use super::{files, links::Links};
 
 pub(super) const FOLDER: &str = ".mainstay";
 const FILE: &str = "record.json";
@@ -46,6 +46,9 @@ pub(super) struct Record {
     /// For a node that signs: the files that have to be as they were before it starts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub signing_states: Option<Vec<PathBuf>>,
+    /// For a node that signs.
+    #[serde(default, skip_serializing_if = "Links::is_empty")]
+    pub links: Links,
 }
 
 /// How the old data are saved.

@@ -12,7 +12,7 @@ use mainstay_core::client::is_signing_state_file;
 use super::{
     checkpoint,
     copies::Copies,
-    files,
+    files, links,
     names::{IDENTITIES, name_of},
     old_data::{DISPLACED, OLD, set_shielded},
     record::{self, Record, Saving, Stage},
@@ -32,6 +32,7 @@ impl Replacement<'_> {
     /// Returns why the data were not replaced.
     pub fn finish(mut self) -> io::Result<Option<String>> {
         while self.record.stage != Stage::Done {
+            links::restore(self.home, &self.record)?;
             match self.work() {
                 Ok(next) => self.enter(next)?,
                 Err(error) if self.can_turn_back() => self.fail(&error.to_string())?,
@@ -47,6 +48,7 @@ impl Replacement<'_> {
     }
 
     pub fn withdraw(mut self) -> io::Result<()> {
+        links::restore(self.home, &self.record)?;
         for (present, copy) in self.list_signing_states() {
             if signing_state::is_ahead(&present, &copy) {
                 files::write(&copy, &fs::read(&present)?, Some(&fs::metadata(&present)?))?;
@@ -133,12 +135,17 @@ impl Replacement<'_> {
 
     fn enter(&mut self, stage: Stage) -> io::Result<()> {
         if stage == Stage::Done {
-            Copies::read(&self.record.key_copies(self.home), &self.record.kept)?.write(self.home)?;
+            links::restore(self.home, &self.record)?;
+            let read = |copies: PathBuf| {
+                Copies::read(&copies, &self.record.kept).map(|copies| copies.follow(self.home, &self.record.links))
+            };
+            read(self.record.key_copies(self.home))?.write(self.home)?;
             self.list_signing_states()
                 .iter()
                 .try_for_each(|(present, copy)| signing_state::verify(present, copy))?;
-            let mut settings = Copies::read(&self.record.setting_copies(self.home), &self.record.kept)?;
-            if self.record.failure.is_none() {
+            let mut settings = read(self.record.setting_copies(self.home))?;
+            // The configuration of a snapshot may name another file for the signing state.
+            if self.record.failure.is_none() && self.record.signing_states.is_none() {
                 settings.retain_missing(self.home);
             }
             settings.write(self.home)?;
@@ -173,12 +180,18 @@ impl Replacement<'_> {
             })
             .and_then(|()| Command::new(program).args(arguments).current_dir(self.home).status());
         set_shielded(self.home, &records, false)?;
+        let replaced = links::restore(self.home, &self.record)?.map(|link| {
+            format!("{program} has replaced the link {}: with tar, add --keep-directory-symlink", link.display())
+        });
         if Record::read(self.home, &self.record.id)?.is_none()
             || had_old_data != self.record.has_old_data(self.home)
         {
             keys.write(&copies)?;
             self.record.failure = Some(format!("{program} has deleted the folder .mainstay, with any old data"));
             return Ok(Stage::Done);
+        }
+        if let Some(why) = replaced {
+            return Err(io::Error::other(why));
         }
         let is_empty = matches!(begun, Stage::Restoring { .. }) && self.list_data()?.is_empty();
         match status.map_err(|error| io::Error::other(format!("failed to start {program}: {error}")))? {

@@ -39,6 +39,7 @@ pub(super) fn write(args: &Args, mut report: ResyncReport) {
             .or_else(|| report.find_method(name).and_then(MethodReport::explain_lack))
         {
             Some(why) => warn(&format!("an order to {name} would be refused: {why}")),
+            None if report.failure.is_some() => {}
             None => drop(print(&format!("ready for an order to {name}\n"))),
         }
     }

@@ -1,13 +1,18 @@
 //! Keeps the file in which a validator records what it has signed. Public snapshots have an older one.
 
-use std::{fs, io, path::Path, time::Instant};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    time::Instant,
+};
 
 use rustix::thread::{CapabilitySet, remove_capability_from_bounding_set};
 
 use super::{
     Args, files,
+    names::{SIGNING_STATE, name_of},
     record::{FOLDER, Record, Stage},
-    signing::read_position,
+    signing::{self, Shows, read_position},
     survey::Survey,
 };
 
@@ -18,17 +23,40 @@ const REQUIRED: &str = "needs-signing-state";
 const LOST: &str = "its signing state is lost";
 
 /// The first change of an order for a validator with a signing state of its own.
-pub(super) fn require(home: &Path, survey: &Survey) -> io::Result<()> {
-    files::write(&home.join(FOLDER).join(REQUIRED), b"", None)?;
-    files::sync(home)?;
-    find_lack(survey).map_or(Ok(()), |lack| Err(io::Error::other(lack)))
+pub(super) fn require(args: &Args, survey: &Survey) -> io::Result<()> {
+    files::write(&args.home.join(FOLDER).join(REQUIRED), b"", None)?;
+    files::sync(&args.home)?;
+    find_lack(args, survey).map_or(Ok(()), |lack| Err(io::Error::other(lack)))
 }
 
-fn find_lack(survey: &Survey) -> Option<String> {
+/// Only the file that the node reads counts, and no backup of it.
+fn find_lack(args: &Args, survey: &Survey) -> Option<String> {
+    let has_tower = survey.used_states.iter().any(|file| name_of(file) != SIGNING_STATE);
+    if let Some(file) = find_configured(args, survey).filter(|_| !has_tower) {
+        let lack = match signing::examine(&args.home.join(file)) {
+            Ok(Shows::Signing) => return None,
+            _ if !args.home.join(file).exists() => "is missing",
+            Ok(_) => "is at height 0",
+            Err(_) => "is empty or damaged",
+        };
+        return Some(format!("{} {lack}", file.display()));
+    }
+    let is_among_data = |file: &PathBuf| {
+        file.parent()
+            .is_some_and(|folder| folder.ends_with("data") || args.reset.iter().any(|data| data == folder))
+    };
     match &survey.unreadable_state {
         Some(file) => Some(format!("{} is empty or damaged", file.display())),
-        None => survey.used_states.is_empty().then(|| "no file on the volume shows what it has signed".into()),
+        None if has_tower || survey.used_states.iter().any(is_among_data) => None,
+        None => Some("no file among its data shows what it has signed".into()),
     }
+}
+
+/// Of the home that is nearest to the data, or else of the outermost.
+fn find_configured<'a>(args: &Args, survey: &'a Survey) -> Option<&'a PathBuf> {
+    let homes = survey.configured_states.iter();
+    let around_data = homes.clone().rfind(|(home, _)| args.reset.iter().any(|data| data.starts_with(home)));
+    Some(around_data.or_else(|| homes.min_by_key(|(home, _)| home.iter().count()))?.1)
 }
 
 pub(super) fn check_before_start(args: &Args) -> io::Result<()> {
@@ -38,7 +66,7 @@ pub(super) fn check_before_start(args: &Args) -> io::Result<()> {
     }
     let is_unfinished = Record::list(&args.home)?.iter().any(|record| record.stage != Stage::Done);
     let survey = Survey::take(args, &[], Some(Instant::now()));
-    match find_lack(&survey).or_else(|| is_unfinished.then(|| "a resync is unfinished".into())) {
+    match find_lack(args, &survey).or_else(|| is_unfinished.then(|| "a resync is unfinished".into())) {
         None => files::remove(&mark),
         Some(lack) => Err(io::Error::other(format!(
             "{LOST}: {lack}. Put it back, or write one above the chain's head; if it is on another volume, delete {}",

@@ -32,6 +32,8 @@ pub(super) struct Survey {
     pub kept: BTreeSet<PathBuf>,
     pub keys: Vec<PathBuf>,
     pub settings: Vec<PathBuf>,
+    /// The links to folders that are no data.
+    pub links: Vec<PathBuf>,
     /// By device.
     pub usage: BTreeMap<u64, Usage>,
     pub signs: Option<String>,
@@ -41,6 +43,8 @@ pub(super) struct Survey {
     /// The signing states that have been signed with, and one that cannot be read.
     pub used_states: Vec<PathBuf>,
     pub unreadable_state: Option<PathBuf>,
+    /// Each home of `CometBFT`, with the file that its configuration names for the signing state.
+    pub configured_states: BTreeMap<PathBuf, PathBuf>,
     pub archive: Option<String>,
     pub history_doubt: Option<String>,
     pub doubt: Option<String>,
@@ -137,6 +141,13 @@ impl Survey {
         self.history_doubt = self.history_doubt.take().or(settings.find_history_doubt().map(place));
         self.has_remote_signer |= name_of(path) == "config.toml" && settings.has_remote_signer();
         self.has_app_toml |= name_of(path) == "app.toml";
+        if let Some(node_home) =
+            path.ancestors().nth(2).filter(|_| path.is_relative() && path.ends_with("config/config.toml"))
+        {
+            let named = settings.find(&["priv-validator-state-file"]).map(|file| PathBuf::from(&file.value));
+            let file = named.unwrap_or_else(|| Path::new("data").join(names::SIGNING_STATE));
+            self.configured_states.insert(node_home.to_owned(), node_home.join(file));
+        }
         if !matches!(name_of(path), "app.toml" | "config.toml") {
             Ok(())
         } else if text.is_empty() {
@@ -291,6 +302,7 @@ impl Walk<'_> {
                     self.keep_target(path);
                 }
                 if real.is_dir() {
+                    self.found.links.push(path.to_owned());
                     self.add_folder(path, real, false);
                 }
             }

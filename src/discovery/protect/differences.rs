@@ -104,8 +104,10 @@ fn list_changed(former: &Value, new: &Value, except: &[&str]) -> Vec<String> {
 
 /// The same of the two policies.
 pub(super) fn compare_policies(former: &Value, policy: &Value) -> Option<String> {
-    let changed = ["/mode", "/role", "/guard/budget", "/remediation/restart", "/remediation/failover"]
+    let steps = ["restart", "failover", "resync", "rollout", "upgrade"].map(|step| format!("/remediation/{step}"));
+    let changed = ["/mode", "/role", "/guard/budget"]
         .into_iter()
+        .chain(steps.iter().map(String::as_str))
         .filter(|path| former["spec"].pointer(path) != policy.pointer(path));
     let names: Vec<_> = changed.map(|path| path[1..].replace('/', ".")).collect();
     (!names.is_empty()).then(|| {

@@ -1,6 +1,7 @@
 //! Every way by which a key could reach a copy of the pod. What is not known to be empty or harmless is in the way.
 
 use mainstay_core::client::{items, list_config_maps, text};
+use mainstay_resources::RESYNC_ORDERS;
 use serde_json::Value;
 
 use super::{
@@ -123,7 +124,8 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
         KEY_MARKS.iter().any(|mark| content.contains(mark))
             || (content.contains("kdf") && content.contains("cipher"))
     };
-    for map in mounted.into_iter().chain(with_variables) {
+    // Mainstay makes that of the orders with the first one.
+    for map in mounted.into_iter().chain(with_variables).filter(|map| *map != RESYNC_ORDERS) {
         let Some(object) = validator.get("ConfigMap", map) else {
             return Some(format!(
                 "ConfigMap {map} of container {name} was not found, and may have the key: create it, or add it to the files"

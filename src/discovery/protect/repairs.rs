@@ -11,13 +11,15 @@ use super::{
     validator::list_all_containers,
 };
 
+/// In one `resync`.
+const MOST_SOURCES: usize = 4;
+
 #[derive(Default)]
 pub(super) struct Repairs {
     pub rolls_out: bool,
     upgrades: bool,
     /// The volume of the chain.
     volume: Option<Value>,
-    /// Unless the pod has one.
     init_container: Option<Value>,
     pub notes: Vec<String>,
 }
@@ -31,14 +33,16 @@ impl Repairs {
         let mut repairs = Self { rolls_out: choices.sites.is_none(), upgrades: true, ..Self::default() };
         let node = &conversion.pod["containers"][validator.node];
         let has_own = list_all_containers(&conversion.pod).any(|container| container["name"] == PREPARE_CONTAINER);
-        let about_data = match find_data(validator, node) {
-            Some((mount, data)) => {
+        let archive = validator.read_setup(validator.container()).settings.find_archive();
+        let about_data = match (find_data(validator, node), archive) {
+            _ if has_own => format!("the members keep your {PREPARE_CONTAINER}, and are resynced only as the former policy says"),
+            (_, Some(setting)) => format!("damaged data are only paged, because by {setting} it is an archive: see docs/repairs.md#in-place"),
+            (None, _) => "damaged data are only paged, because no --home on a claim shows where they are: see docs/repairs.md#in-place".into(),
+            (Some((mount, data)), None) => {
                 repairs.volume = Some(mount["name"].clone());
                 repairs.init_container = describe_init_container(validator, node, (mount, &data), &choices.image);
-                let source = if has_own { "" } else { "; it then gets them as at its first start, unless you give it --state-sync or --restore" };
-                format!("{PREPARE_CONTAINER} empties the damaged data of a standby, if the chart has resync.enabled=true and logs.enabled=true{source}")
+                format!("{PREPARE_CONTAINER} empties the damaged data of a standby, old blocks too (discardHistory), if the chart has resync.enabled=true and logs.enabled=true; it then gets them as at its first start, unless you give it --state-sync or --restore")
             }
-            None => "damaged data are only paged, because no --home on a claim shows where they are: see docs/repairs.md#in-place".into(),
         };
         repairs.notes = vec![about_data,
             "members take a chain upgrade if the Network has its image in declaredUpgrades, and the chart has upgrade.enabled=true and that image in upgrade.images".into(),
@@ -46,10 +50,18 @@ impl Repairs {
         repairs
     }
 
-    /// Those that the former policy has stay as they are.
+    /// Those that the former policy has keep their settings.
     pub fn add_steps(&self, spec: &mut Value, steps: &mut Value) {
         // A member begins with empty volumes, so it has no history that it cannot get again.
         let resync = self.volume.as_ref().map(|_| json!({"from": [{"prepare": RESET}], "discardHistory": true}));
+        if let Some(sources) =
+            steps.pointer_mut("/resync/from").and_then(Value::as_array_mut).filter(|_| resync.is_some())
+        {
+            // The former pod had no init container, and a new member has no snapshot yet.
+            sources.retain(|source| source["prepare"].is_null());
+            sources.truncate(MOST_SOURCES - 1);
+            sources.push(json!({"prepare": RESET}));
+        }
         let wanted = [
             ("resync", resync),
             ("rollout", self.rolls_out.then(|| json!({}))),
@@ -84,6 +96,9 @@ fn find_data<'a>(validator: &Validator<'_>, node: &'a Value) -> Option<(&'a Valu
     let home = settings.find_all(&names).find(|home| {
         (home.name != "home" || home.is_flag()) && home.value.starts_with('/') && !home.value.contains('$')
     })?;
+    if settings.find_all(&["db-dir"]).any(|folder| folder.value != "data") {
+        return None;
+    }
     let data = format!("{}/data", home.value.trim_end_matches('/'));
     let mounts = items(&node["volumeMounts"])
         .iter()
@@ -92,7 +107,6 @@ fn find_data<'a>(validator: &Validator<'_>, node: &'a Value) -> Option<(&'a Valu
     validator.is_claim(mount).then_some((mount, data))
 }
 
-/// `None` if the pod has one of that name.
 fn describe_init_container(
     validator: &Validator<'_>,
     node: &Value,

@@ -84,6 +84,28 @@ async fn check_warns_of_each_change_that_makes_the_group_slower() {
 }
 
 #[tokio::test]
+async fn resync_is_printed_only_where_a_reset_empties_the_right_data_and_loses_no_archive() {
+    let read_sources =
+        |printed: &Output| find(printed, "NodeHealthPolicy")["spec"]["remediation"]["resync"]["from"].clone();
+    for flag in ["--pruning=nothing", "--db_dir=/other"] {
+        let printed =
+            protect(&change_example(&[(NODE, "args", json!(["node", "--home=/home/node", flag]))]), "").await;
+        assert!(read_sources(&printed).is_null() && !printed.stdout.contains("mainstay-prepare"), "{flag}");
+    }
+    let mut objects = change_example(&[]);
+    objects[1]["spec"]["remediation"] = json!({"resync": {"from": [{"snapshot": {}}]}});
+    assert_eq!(read_sources(&protect(&objects, "").await), json!([{"snapshot": {}}, {"prepare": "reset"}]));
+
+    // The ConfigMap of its orders does not exist yet.
+    let mut objects = change_example(&[
+        (INIT, "name", json!("mainstay-prepare")),
+        (INIT, "volumeMounts", json!([{"name": "chain", "mountPath": "/etc/mainstay-resync"}])),
+    ]);
+    objects[3].pointer_mut(POD).unwrap()["volumes"][0]["configMap"]["name"] = json!("mainstay-resync");
+    assert_eq!(read_sources(&protect(&objects, "").await), Value::Null);
+}
+
+#[tokio::test]
 async fn every_other_way_to_the_key_is_refused() {
     let secret = |name: &str| json!([{"name": "A", "valueFrom": {"secretKeyRef": {"name": name, "key": "a"}}}]);
     let volumes =

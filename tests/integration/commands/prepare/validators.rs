@@ -73,6 +73,75 @@ fn node_does_not_start_until_a_lost_state_is_back_also_without_the_order() {
     }
 }
 
+/// As `tar` does it, which replaces links.
+const UNPACK: &str = "--restore=download=sh -c 'tar -cC ../snapshot data | tar -x; $AFTER'";
+
+fn move_behind_a_link(pod: &Pod, path: &str, place: &str, target: &str) {
+    fs::create_dir_all(pod.path(place).parent().unwrap()).unwrap();
+    fs::rename(pod.path(path), pod.path(place)).unwrap();
+    std::os::unix::fs::symlink(target, pod.path(path)).unwrap();
+}
+
+#[test]
+fn archive_that_replaces_a_link_brings_no_older_state_also_if_the_init_container_is_killed() {
+    let state = format!("home/{STATE}");
+    for (path, place, target) in [
+        ("home/data", "home/disk/data", "disk/data"),
+        ("home/data", "elsewhere", "../elsewhere"),
+        (&state, "home/state/priv_validator_state.json", "../state/priv_validator_state.json"),
+        (&state, "safe/priv_validator_state.json", "../../safe/priv_validator_state.json"),
+    ] {
+        for (after, withdraws) in [("true", false), ("kill -9 $PPID", false), ("kill -9 $PPID", true)] {
+            let pod = validator("download").with_arguments(&["--reset=data", &UNPACK.replace("$AFTER", after)]);
+            move_behind_a_link(&pod, path, place, target);
+            if withdraws {
+                assert!(!pod.start_under(&[]).success());
+                fs::remove_file(pod.path("orders/node-0")).unwrap();
+            }
+            assert!((0..5).any(|_| pod.start_under(&[]).success()), "{place} {after}: {}", pod.read("report"));
+            assert_eq!(read_state(&pod), SIGNED, "{place} {after}");
+            assert_eq!(fs::read_link(pod.path(path)).unwrap(), Path::new(target), "{place} {after}");
+            let has_new_data = after == "true" && path == state;
+            let blocks =
+                if has_new_data { "home/data/blockstore.db/9.ldb" } else { "home/data/blockstore.db/1.ldb" };
+            assert!(pod.path(blocks).exists(), "{place} {after}: {}", pod.read("report"));
+        }
+    }
+}
+
+#[test]
+fn state_that_is_overwritten_through_a_link_returns_behind_that_link() {
+    let (pod, state) = (validator("download"), format!("home/{STATE}"));
+    move_behind_a_link(&pod, &state, "safe/priv_validator_state.json", "../../safe/priv_validator_state.json");
+    assert_eq!((pod.start(), pod.read("safe/priv_validator_state.json")), (None, SIGNED.into()));
+    assert!(pod.path(&state).is_symlink());
+}
+
+#[test]
+fn backup_does_not_stand_in_for_the_state() {
+    for backup in ["priv_validator_state.json", "backup/data/priv_validator_state.json"] {
+        let pod = validator("download");
+        pod.add(&[(backup, OLDER), ("backup/config/config.toml", SETTINGS), KEYS[2]]);
+        assert!(!pod.start_under(&[]).success(), "{backup}");
+        assert!(pod.read("report").contains("lost: data/priv_validator_state.json is at height 0"));
+    }
+}
+
+#[test]
+fn configuration_of_a_snapshot_does_not_lead_to_another_state() {
+    let pod = validator("download").with_arguments(&["--reset=data", "--restore=download=cp -r ../snapshot/. ."]);
+    pod.write(&format!("snapshot/{CONFIG}"), "priv_validator_state_file = \"data/other.json\"\n");
+    assert_eq!((pod.start(), pod.read(&format!("home/{CONFIG}"))), (None, SETTINGS.into()));
+}
+
+#[test]
+fn state_under_another_name_blocks_the_step_and_lets_the_node_start() {
+    let pod = validator("download");
+    fs::rename(pod.path(&format!("home/{STATE}")), pod.path("home/data/signed.json")).unwrap();
+    pod.add(&[(CONFIG, "priv_validator_state_file = \"data/signed.json\"\n")]);
+    pod.assert_refused("data/signed.json shows that this node signs");
+}
+
 #[test]
 fn node_does_not_start_if_its_state_cannot_be_put_back() {
     let block =
