@@ -45,10 +45,17 @@ spec:
   network: demo
   mode: Enforce
   notify: [oncall]
-  remediation: {restart: {}, failover: {first: true, group: val}, page: {}, rollout: {}, upgrade: {}}
+  remediation:
+    failover: {first: true, group: val}
+    page: {}
+    restart: {}
+    resync: {discardHistory: true, from: [{prepare: reset}]}
+    rollout: {}
+    upgrade: {}
   role: Validator
   selector: {matchLabels: {mainstay.dev/signer: val}}
   telemetry: [{name: rpc, cometbft: {port: 26657}}]
+  volume: home
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -100,6 +107,20 @@ spec:
         ports: [{name: p2p, containerPort: 26656}, {name: rpc, containerPort: 26657}]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
       initContainers:
+      - name: mainstay-prepare
+        image: "mainstay:0.4.0"
+        args: [prepare, "--home=/home/node", "--reset=/home/node/data"]
+        resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities: {drop: [ALL]}
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          runAsUser: 65532
+          seccompProfile: {type: RuntimeDefault}
+        volumeMounts:
+        - {name: home, mountPath: "/home/node"}
+        - {name: mainstay-resync, mountPath: "/etc/mainstay-resync", readOnly: true}
       - name: home
         image: "cometbft/cometbft:v0.38.17"
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
@@ -144,6 +165,7 @@ spec:
           defaultMode: 288
           items: [{key: priv_validator_key.json, path: priv_validator_key.json}]
           secretName: val-key
+      - {name: mainstay-resync, configMap: {name: mainstay-resync, optional: true}}
       - name: mainstay-token
         projected:
           sources:
@@ -195,6 +217,20 @@ spec:
         ports: [{name: p2p, containerPort: 26656}, {name: rpc, containerPort: 26657}]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
       initContainers:
+      - name: mainstay-prepare
+        image: "mainstay:0.4.0"
+        args: [prepare, "--home=/home/node", "--reset=/home/node/data"]
+        resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities: {drop: [ALL]}
+          readOnlyRootFilesystem: true
+          runAsNonRoot: true
+          runAsUser: 65532
+          seccompProfile: {type: RuntimeDefault}
+        volumeMounts:
+        - {name: home, mountPath: "/home/node"}
+        - {name: mainstay-resync, mountPath: "/etc/mainstay-resync", readOnly: true}
       - name: home
         image: "cometbft/cometbft:v0.38.17"
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
@@ -239,6 +275,7 @@ spec:
           defaultMode: 288
           items: [{key: priv_validator_key.json, path: priv_validator_key.json}]
           secretName: val-key
+      - {name: mainstay-resync, configMap: {name: mainstay-resync, optional: true}}
       - name: mainstay-token
         projected:
           sources:

@@ -114,6 +114,7 @@ const STATES: &[State] = &[
         lost: &[
             ("usual_absence", "each key stores how many others were absent at its last signature"),
             ("term_began", "the misses of a new signer count from a later block, which only delays"),
+            ("term_seen_at", "a rollout counts its soak from the stored switch, or else anew, which only delays"),
         ],
         ..NONE
     },

@@ -70,7 +70,7 @@ async fn check_warns_of_each_change_that_makes_the_group_slower() {
     let unchanged = check(&printed).await;
     for (from, to, warning) in [
         ("first: true", "first: false", "slower than a restart"),
-        ("restart: {}, ", "", "hangs stays so"),
+        ("    restart: {}\n", "", "hangs stays so"),
         ("window: 20", "window: 200", "up to 20 minutes"),
         (
             "  mode: Enforce\n",
