@@ -250,6 +250,8 @@ words! {
         Accepted,
         // Succeeded.
         Healthy,
+        /// The hang is over, and the pod still needs its owner.
+        Answering,
         Paged,
         OutOfRotation,
         InRotation,

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use jiff::Timestamp;
 use mainstay_core::{
     cause::{Effect, EffectKind},
-    plan::{RecordedEvidence, Step},
+    plan::{RecordedEvidence, Step, steps::recovers},
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, PagedIncident, Phase, reported::Cause};
 
@@ -246,10 +246,6 @@ fn continues(before: &NodeRemediation, next: &NodeRemediation) -> bool {
 
 fn began(entry: &NodeRemediation) -> Timestamp {
     instant(entry.spec.breach_at).unwrap_or_else(|| created(entry))
-}
-
-fn recovers(entry: &NodeRemediation) -> bool {
-    entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).spec().recovers
 }
 
 /// Once the work has moved to another pod, this one may go on failing.

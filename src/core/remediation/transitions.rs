@@ -331,11 +331,11 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
         }
         Observation::Failed(why) => end(Phase::Failed, failure, why, true),
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
-        // Healthy too late, or unknown: it is not proven that the step helped.
         Observation::Answers(pod) => {
             let message = format!("{pod} answers again, and still needs funds or an update of its light client");
-            end(Phase::Succeeded, RemediationReason::Healthy, message, true)
+            end(Phase::Succeeded, RemediationReason::Answering, message, true)
         }
+        // Healthy too late, or unknown: it is not proven that the step helped.
         Observation::Healthy { .. } if over => end(
             Phase::Failed,
             RemediationReason::Unverified,

@@ -32,7 +32,7 @@ use crate::{
     policy::{Escalation, Policy, Step},
 };
 
-pub use plan::{Right, acted_at, changed_at};
+pub use plan::{Right, acted_at, changed_at, recovers};
 pub use spec::{About, Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
 pub(crate) use trigger_facts::{HealthyNode, PodDetails, TriggerFacts, Voter};
 

@@ -189,6 +189,12 @@ pub fn acted_at(entry: &NodeRemediation) -> Option<Server> {
     entry.status.as_ref()?.acted_at.map(Server)
 }
 
+/// Whether the step has shown that the work is done again.
+pub fn recovers(entry: &NodeRemediation) -> bool {
+    let only_answers = entry.status.as_ref().is_some_and(|of| of.reason == RemediationReason::Answering.name());
+    entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).spec().recovers && !only_answers
+}
+
 /// When its status was last written.
 pub fn changed_at(entry: &NodeRemediation) -> Option<Server> {
     Some(Server(entry.status.as_ref()?.timeline.last()?.at.0.as_millisecond()))

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use mainstay_analysis::incidents::{Account, History, StepState, TakenStep};
 use mainstay_core::{
     cause::label,
-    plan::{RecordedEvidence, Step},
+    plan::{RecordedEvidence, Step, steps::recovers},
 };
 use mainstay_resources::{NodeRemediation, Phase, reported::Activity};
 
@@ -67,7 +67,7 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
     let step = TakenStep::of(object);
     let spec = step.step.spec();
     let has_recovered = step.step == Step::Rejoin && step.state == StepState::Running
-        || (step.state == StepState::Done && spec.recovers && !spec.moves_the_work);
+        || (recovers(object) && !spec.moves_the_work);
     if !has_recovered && let Some(current) = describe_outage_of(ctx, object) {
         account.context = current.context;
         account.advice = "nothing: you are paged if Mainstay cannot repair it".into();
