@@ -36,41 +36,55 @@ for: {hours}h
     assert_eq!(report["reroutings"], hours.div_ceil(6), "{report:#}");
 }
 
+/// The family of a network, the fields of a workload, and whether it has a database.
+type Subject = (&'static str, &'static str, bool);
+
+const COMETBFT_VALIDATOR: Subject = ("CometBFT", "role: Validator", true);
+const SUBSTRATE_VALIDATOR: Subject = ("Substrate", "role: Validator", true);
+const VALIDATOR_CLIENT: Subject = ("EthereumConsensus", "role: Validator, client: lighthouse, keys: 100", false);
+const SIGNER: Subject = ("EthereumConsensus", "role: Signer", false);
+const RELAYER: Subject = ("CometBFT", "role: Relayer", false);
+const ORACLE: Subject = ("EthereumExecution", "role: Oracle", false);
+
 /// With single timeouts, pauses of 10 s, slow blocks, rollouts, and compactions where there is a database.
-fn assert_noise_is_quiet(hours: u64) {
-    let describe = |(index, (family, workload, has_database)): (usize, (&str, &str, bool))| {
-        // Two kinds in a row would be a longer pause, so all periods are multiples of the shortest.
-        let compaction = if has_database { "{fault: hung, at: 150s, lasts: 45s, every: 21490s}," } else { "" };
-        format!(
-            "{{name: noise-{index}, about: Noise., network: {{family: {family}, references: 2}}, workloads: [{{name: pods, {workload}}}],
-            events: [{{fault: hung, lasts: 10s, every: 307s}}, {{fault: hung, at: 80s, lasts: 3s, every: 614s}}, {compaction}
-                {{fault: {{slow: {{latency: 1500ms}}}}, requests: 2}}, {{fault: chainHalt, at: 9m, lasts: 30s, every: 1381s}},
-                {{fault: rollout, at: 40m, every: 72h}}], expect: wait, for: {hours}h}}"
-        )
-    };
-    let subjects = [
-        ("CometBFT", "role: Validator", true),
-        ("Substrate", "role: Validator", true),
-        ("EthereumConsensus", "role: Validator, client: lighthouse, keys: 100", false),
-        ("EthereumConsensus", "role: Signer", false),
-        ("CometBFT", "role: Relayer", false),
-        ("EthereumExecution", "role: Oracle", false),
-    ];
-    let text: Vec<_> = subjects.into_iter().enumerate().map(describe).collect();
-    for report in super::run_all("noise", &drill::parse("noise", &text.join("\n---\n")).unwrap()) {
-        assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
-    }
+fn assert_noise_is_quiet((family, workload, has_database): Subject, hours: u64) {
+    // Two kinds in a row would be a longer pause, so all periods are multiples of the shortest.
+    let compaction = if has_database { "{fault: hung, at: 150s, lasts: 45s, every: 21490s}," } else { "" };
+    let text = format!(
+        "{{name: noise, about: Noise., network: {{family: {family}, references: 2}}, workloads: [{{name: pods, {workload}}}],
+        events: [{{fault: hung, lasts: 10s, every: 307s}}, {{fault: hung, at: 80s, lasts: 3s, every: 614s}}, {compaction}
+            {{fault: {{slow: {{latency: 1500ms}}}}, requests: 2}}, {{fault: chainHalt, at: 9m, lasts: 30s, every: 1381s}},
+            {{fault: rollout, at: 40m, every: 72h}}], expect: wait, for: {hours}h}}"
+    );
+    let report = drill::run(&drill::parse("noise", &text).unwrap()[0], 1).unwrap();
+    assert_eq!((report.restarts, report.pages.len()), (0, 0), "{report:#?}");
 }
 
-#[test]
-#[ignore = "simulates a month"]
-fn month_of_noise_restarts_and_pages_no_validator_signer_relayer_or_oracle() {
-    assert_noise_is_quiet(number("HOURS", 720));
+/// One test for each, so that each result shows when it is there.
+macro_rules! month_of_noise {
+    ($($name:ident: $subject:expr,)+) => {$(
+        #[test]
+        #[ignore = "simulates a month"]
+        fn $name() {
+            assert_noise_is_quiet($subject, number("HOURS", 720));
+        }
+    )+};
+}
+
+month_of_noise! {
+    month_of_noise_restarts_and_pages_no_cometbft_validator: COMETBFT_VALIDATOR,
+    month_of_noise_restarts_and_pages_no_substrate_validator: SUBSTRATE_VALIDATOR,
+    month_of_noise_restarts_and_pages_no_validator_client: VALIDATOR_CLIENT,
+    month_of_noise_restarts_and_pages_no_signer: SIGNER,
+    month_of_noise_restarts_and_pages_no_relayer: RELAYER,
+    month_of_noise_restarts_and_pages_no_oracle: ORACLE,
 }
 
 #[test]
 fn hour_of_noise_restarts_and_pages_no_validator_signer_relayer_or_oracle() {
-    assert_noise_is_quiet(1);
+    for subject in [COMETBFT_VALIDATOR, SUBSTRATE_VALIDATOR, VALIDATOR_CLIENT, SIGNER, RELAYER, ORACLE] {
+        assert_noise_is_quiet(subject, 1);
+    }
 }
 
 #[test]
