@@ -27,15 +27,17 @@ pub async fn follow(
         text.len() < 80 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-./".contains(letter))
     })?;
     let (_, owner) = workload.split_once('/')?;
-    let pods = ctx.stores.pods.list().into_iter().filter(|pod| pod.namespace == namespace && !pod.finished);
-    let former: BTreeSet<_> = pods
-        .filter(|pod| pod.workload().as_deref().or(pod.owner.as_ref().map(|set| set.name.as_str())) == Some(owner))
-        .map(|pod| format!("{namespace}/{}", pod.name))
-        .collect();
-    if !former.is_empty() {
-        if memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere() {
-            memory.key = key_use::of(ctx, &controller.keys, group, None, &seen.facts.next_keys, &former);
-        }
+    let mut former = ctx.stores.pods.list();
+    former.retain(|pod| {
+        pod.namespace == namespace
+            && pod.workload().as_deref().or(pod.owner.as_ref().map(|set| set.name.as_str())) == Some(owner)
+    });
+    // Also if its pod has just ended or gone: the key that it has reported is remembered for a moment longer.
+    if memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere() {
+        let names: BTreeSet<_> = former.iter().map(|pod| format!("{namespace}/{}", pod.name)).collect();
+        memory.key = key_use::of(ctx, &controller.keys, group, None, &seen.facts.next_keys, &names);
+    }
+    if former.iter().any(|pod| !pod.finished) {
         let text = find_unready_member(group, seen).unwrap_or_else(|| format!(
             "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone"
         ));

@@ -2,6 +2,7 @@
 
 mod evidence;
 mod first_term;
+mod migration;
 mod other_chains;
 
 use std::net::SocketAddr;
