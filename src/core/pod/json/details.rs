@@ -81,6 +81,8 @@ fn view(container: &raw::Container, raw::Pod { spec, status, .. }: &raw::Pod) ->
     let time = |at: jiff::Timestamp| Server(at.as_millisecond());
     let end = own.and_then(|of| of.state.terminated.as_ref().or(of.last_state.terminated.as_ref()));
     let failure = end.filter(|end| end.exit_code != 0);
+    // containerd gives a container that it could not start the year 1970.
+    let start_of = |end: &raw::Terminated| end.started_at.filter(|at| at.as_second() > 0).or(end.finished_at);
     let size = |quantity: &Value| quantity.as_u64().map(Size).or_else(|| quantity.as_str()?.parse().ok());
     ContainerView {
         name: container.name.clone(),
@@ -95,14 +97,14 @@ fn view(container: &raw::Container, raw::Pod { spec, status, .. }: &raw::Pod) ->
         memory_request: size(&container.resources.requests.memory),
         running_since: own.and_then(|of| of.state.running.as_ref()?.started_at).map(time),
         failed_at: failure.and_then(|end| end.finished_at).map(time),
-        failed_start: failure.and_then(|end| end.started_at).map(time),
+        failed_start: failure.and_then(start_of).map(time),
         exits: own.map_or(0, |own| {
             own.restart_count.saturating_add((own.state.running.is_none() && end.is_some()).into())
         }),
         exit_code: failure.map(|end| end.exit_code),
         run_before_signal: end
             .filter(|end| matches!(end.exit_code, 0 | 137 | 143) && end.reason != "OOMKilled")
-            .and_then(|end| end.finished_at?.duration_since(end.started_at?).try_into().ok()),
+            .and_then(|end| end.finished_at?.duration_since(start_of(end)?).try_into().ok()),
         liveness_probe: container.liveness_probe.clone(),
         startup_probe: container.startup_probe.clone(),
         has_stop_hook: container.lifecycle.pre_stop.is_some(),

@@ -149,6 +149,15 @@ fn waiting_reason_and_last_exit_are_read() {
 }
 
 #[test]
+fn container_that_could_not_be_started_has_run_for_no_time() {
+    let end = json!({"reason": "StartError", "exitCode": 128, "startedAt": "1970-01-01T00:00:00Z", "finishedAt": "2026-11-01T10:00:00Z"});
+    let pod = view(json!({"spec": {"containers": [{"name": "node"}]},
+        "status": {"containerStatuses": [{"name": "node", "restartCount": 3, "lastState": {"terminated": end}}]}}));
+    let node = &pod.details.containers[0];
+    assert_eq!([node.failed_start, node.failed_at], [Some(Server(1_793_527_200_000)); 2]);
+}
+
+#[test]
 fn large_pod_takes_little_memory() {
     let pod = large_pod();
     assert!(serde_json::to_string(&pod).unwrap().len() > 50 * 1024);
