@@ -1,11 +1,13 @@
 //! The next step on the way from a single validator to its group, until the key is adopted.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use kube::ResourceExt;
+use mainstay_core::pod::PodView;
 use mainstay_resources::{FailoverGroup, REPLACES};
 
 use super::{adoption_head, key_use, memory::Watched, names::own_name, observe::Observation, state::Controller};
+use crate::controller::context::Context;
 
 pub struct NextStep {
     pub text: String,
@@ -13,30 +15,47 @@ pub struct NextStep {
     pub has_stopped: bool,
 }
 
-/// For a group without a record; `None` unless it replaces a workload. That this still has the key is then no alarm. Orders are
-/// decided before, and refused because of it.
-pub async fn follow(
-    controller: &Controller,
-    group: &FailoverGroup,
-    seen: &Observation,
-    memory: &mut Watched,
-) -> Option<NextStep> {
-    let (ctx, (namespace, name)) = (&controller.ctx, own_name(group));
+/// The workload that the group replaces, and its pods.
+fn find_former<'a>(ctx: &Context, group: &'a FailoverGroup) -> Option<(&'a str, Vec<Arc<PodView>>)> {
     // It becomes part of a command.
     let workload = group.annotations().get(REPLACES).filter(|text| {
         text.len() < 80 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-./".contains(letter))
     })?;
-    let (_, owner) = workload.split_once('/')?;
-    let mut former = ctx.stores.pods.list();
-    former.retain(|pod| {
+    let (namespace, (_, owner)) = (own_name(group).0, workload.split_once('/')?);
+    let mut pods = ctx.stores.pods.list();
+    pods.retain(|pod| {
         pod.namespace == namespace
             && pod.workload().as_deref().or(pod.owner.as_ref().map(|set| set.name.as_str())) == Some(owner)
     });
-    // Also if its pod has just ended or gone: the key that it has reported is remembered for a moment longer.
-    if memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere() {
-        let names: BTreeSet<_> = former.iter().map(|pod| format!("{namespace}/{}", pod.name)).collect();
-        memory.key = key_use::of(ctx, &controller.keys, group, None, &seen.facts.next_keys, &names);
+    Some((workload, pods))
+}
+
+/// Before the first term it is no alarm that the former validator has the key, or had it when it was last asked. Orders are
+/// decided before this, and refused because of it.
+pub fn excuse_former_key(
+    controller: &Controller,
+    group: &FailoverGroup,
+    seen: Option<&Observation>,
+    memory: &mut Watched,
+) {
+    let has_not_begun = seen.map_or(memory.epoch().is_none(), |seen| {
+        matches!(seen.facts.record, Ok(None)) && seen.facts.lost_record.is_none()
+    });
+    let is_in_a_pod = memory.key_in_pod.is_some() && memory.key_in_pod.as_deref() == memory.key.elsewhere();
+    if has_not_begun
+        && is_in_a_pod
+        && let Some((_, pods)) = find_former(&controller.ctx, group)
+    {
+        let names: BTreeSet<_> = pods.iter().map(|pod| format!("{}/{}", pod.namespace, pod.name)).collect();
+        let keys = seen.map(|seen| seen.facts.next_keys.clone()).unwrap_or_default();
+        memory.key = key_use::of(&controller.ctx, &controller.keys, group, None, &keys, &names);
     }
+}
+
+/// For a group without a record; `None` unless it replaces a workload.
+pub async fn follow(ctx: &Arc<Context>, group: &FailoverGroup, seen: &Observation) -> Option<NextStep> {
+    let ((namespace, name), (workload, former)) = (own_name(group), find_former(ctx, group)?);
+    let (_, owner) = workload.split_once('/')?;
     if former.iter().any(|pod| !pod.finished) {
         let text = find_unready_member(group, seen).unwrap_or_else(|| format!(
             "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone"

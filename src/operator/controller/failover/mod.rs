@@ -77,9 +77,10 @@ impl Controller {
         let known = memory.key.clone();
         let mut seen = None;
         let mut status = self.advance(&group, &mut memory, &mut seen).await;
+        migration::excuse_former_key(&self, &group, seen.as_ref(), &mut memory);
         let mut unnoticed = None;
         if let (Ok(Status { state: State::NotBegun, message }), Some(seen)) = (&mut status, &seen)
-            && let Some(step) = migration::follow(&self, &group, seen, &mut memory).await
+            && let Some(step) = migration::follow(ctx, &group, seen).await
         {
             unnoticed = step.has_stopped.then(|| format!("the former validator has stopped. {}", step.text));
             *message = step.text;
