@@ -198,6 +198,13 @@ fn full_name(pod: &PodView) -> String {
     format!("{}/{}", pod.namespace, pod.name)
 }
 
+/// A member's node takes another key mostly with a new template.
+fn describe_release(pod: &PodView) -> Option<String> {
+    let node =
+        pod.details.containers.iter().find(|container| !container.is_sidecar && !container.ports.is_empty())?;
+    Some(format!(" with revision {} and {}", pod.revision()?, node.image))
+}
+
 /// The watched validators outside of all groups whose keys are unknown: one that is down may come back with this key.
 pub fn list_unanswered(
     ctx: &Context,
@@ -270,7 +277,7 @@ pub fn of(
         let of = of(pod);
         let ours = of.filter(|(group, _)| *group == own && pod.namespace == namespace);
         Some(User {
-            pod: name + source,
+            pod: name + source + &ours.and_then(|_| describe_release(pod)).unwrap_or_default(),
             member: ours.map(|(_, member)| member.as_str()),
             group: of.map(|(group, _)| format!("{}/{group}", pod.namespace)),
             is_active: active == Some(pod.uid.as_str()),

@@ -96,13 +96,22 @@ fn group_rolls_itself_out_and_keeps_its_key_from_releases_that_fail() {
     wait_for_page(&testnet, BROKEN);
     assert_eq!((testnet.list_missed_blocks(since), fleet.image(B)), (Vec::new(), json!(FIRST)));
 
-    // Its node follows the chain with a key that it has made itself.
-    release(&testnet, FIRST, |arguments| arguments.retain(|of| !of.to_string().contains("priv_validator_laddr")));
+    // Its node follows the chain, and passes no vote on.
+    let silence = json!([{"name": "WASMD_CONSENSUS_PEER_GOSSIP_SLEEP_DURATION", "value": "1h"}]);
+    for set in ["single-a", "single-b"] {
+        fleet.change_container(set, json!({"image": FIRST, "env": silence}));
+    }
     wait_for_page(&testnet, &format!("{FIRST}, and has given the key back"));
     testnet.wait_for_signatures(10);
     let missed = testnet.list_missed_blocks(since);
     println!("a release that does not sign: {} blocks were missed", missed.len());
     assert!((1..=10).contains(&missed.len()), "{missed:?}");
     wait_for("the stop", || fleet.condition(&["nhp", POLICY], "RolloutStopped"));
-    testnet.finish(&[B, A, A, A], 2);
+
+    // Its node makes a key of its own, so it never gets that of the group.
+    let since = testnet.head();
+    release(&testnet, FIRST, |arguments| arguments.retain(|of| !of.to_string().contains("priv_validator_laddr")));
+    wait_for_page(&testnet, &format!("{FIRST}, signs with the key"));
+    assert_eq!(testnet.list_missed_blocks(since), [0; 0]);
+    testnet.finish(&[B, A, A, A, A], 3);
 }
