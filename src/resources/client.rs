@@ -45,7 +45,8 @@ pub struct ClientSpec {
     pub warm_up: Option<Duration>,
     /// The time that it needs to end without damage to its data.
     pub grace: Option<Duration>,
-    /// What its restart costs, and so how long a hang may last: `Low` 20s, `Medium` 45s, `High` 3m. Default: that of the
+    /// What its restart costs, and so how long a hang may last: `Low` 20s, `Medium` 1m (a validator: 45s), `High` 3m.
+    /// Default: that of the
     /// software that the policy's sources read, or else `High`.
     pub restart_cost: Option<RestartCost>,
     /// The `blockTime` of a Network that has none.

@@ -133,6 +133,7 @@ impl PolicyEntry {
         let (pod, setup) = (&target.pod, target.pod.details.setup.restart);
         RestartFacts {
             cost: if target.is_sequencer() { RestartCost::High } else { self.policy.restart_cost() },
+            is_validator: self.policy.role == Role::Validator,
             has_siblings: self.has_siblings() || self.has_member(target),
             waits_for_doppelgangers: setup.waits_for_doppelgangers && self.policy.role == Role::Validator,
             shares_pod_with_node: setup.has_node,

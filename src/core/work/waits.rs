@@ -11,8 +11,10 @@ use crate::policy::two_epochs;
 pub const LONGEST_WAIT: Duration = Duration::from_secs(180);
 /// Twice the longest ordinary pause of a process.
 const LOW_COST_WAIT: Duration = Duration::from_secs(20);
-/// The longest ordinary compaction, and the time that the poll at its end needs for an answer.
-const MEDIUM_COST_WAIT: Duration = Duration::from_millis(45_400);
+/// Longer than a long compaction.
+const MEDIUM_COST_WAIT: Duration = Duration::from_secs(60);
+/// A validator misses blocks meanwhile, so it gets only an ordinary compaction, and the time for the answer at its end.
+const MEDIUM_COST_VALIDATOR_WAIT: Duration = Duration::from_millis(45_400);
 /// Within this time, a restart by the kubelet shows in the pod's status and in the polls.
 const KUBELET_SEEN_WITHIN: Duration = Duration::from_secs(15);
 /// A client stops attesting while its beacon node compacts its database and catches up.
@@ -40,6 +42,7 @@ pub struct ShortWaits {
 #[derive(Clone, Copy, Debug)]
 pub struct RestartFacts {
     pub cost: RestartCost,
+    pub is_validator: bool,
     /// Whether other pods do its work meanwhile.
     pub has_siblings: bool,
     pub waits_for_doppelgangers: bool,
@@ -60,6 +63,7 @@ impl RestartFacts {
     pub const fn of_cost(cost: RestartCost) -> Self {
         Self {
             cost,
+            is_validator: false,
             has_siblings: false,
             waits_for_doppelgangers: false,
             shares_pod_with_node: false,
@@ -78,9 +82,10 @@ impl RestartFacts {
             }
             RestartCost::Low if self.shares_pod_with_node => (LONGEST_WAIT, "a node runs in the same pod"),
             RestartCost::Low => (LOW_COST_WAIT, "it starts quickly, and has no database of a chain"),
-            RestartCost::Medium => {
-                (MEDIUM_COST_WAIT, "it starts quickly, but its database may pause for a compaction")
-            }
+            RestartCost::Medium => (
+                if self.is_validator { MEDIUM_COST_VALIDATOR_WAIT } else { MEDIUM_COST_WAIT },
+                "it starts quickly, but its database may pause for a compaction",
+            ),
         };
         let start = Duration::from_secs(self.start.as_secs().next_multiple_of(10)).min(LONGEST_WAIT);
         let own = if start > time {
@@ -137,8 +142,9 @@ mod tests {
         let wait = |facts: RestartFacts| facts.find_wait().time.as_secs();
         assert_eq!(
             [RestartCost::Low, RestartCost::Medium, RestartCost::High].map(RestartFacts::of_cost).map(wait),
-            [20, 45, 180]
+            [20, 60, 180]
         );
+        assert_eq!(wait(RestartFacts { is_validator: true, ..RestartFacts::of_cost(RestartCost::Medium) }), 45);
         assert_eq!([5, 41, 900].map(|start| wait(RestartFacts { start: seconds(start), ..LOW })), [20, 50, 180]);
         for costly in [
             RestartFacts { has_siblings: true, ..LOW },

@@ -137,7 +137,8 @@ impl Page {
         let has_rule =
             |name: &str, is_written: bool| !is_written && policy.rules.iter().any(|rule| rule.name == name);
         let (cost, written) = (policy.restart_cost(), policy.written);
-        let hang = RestartFacts::of_cost(cost).find_wait();
+        let is_validator = policy.role == mainstay_resources::policy::Role::Validator;
+        let hang = RestartFacts { is_validator, ..RestartFacts::of_cost(cost) }.find_wait();
         if hang.time >= LONGEST_WAIT || policy.has_quorum() || policy.escalation.fails_over_first() {
             return;
         }
