@@ -32,6 +32,8 @@ const KEPT: u64 = 600_000;
 const SIGNATURE_COUNTS_FOR: u64 = 180_000;
 /// The last commit before a halt or an outage of the nodes may have been read this much later than it was made.
 const READ_LATE_BY: u64 = 60_000;
+/// For how long a pause of the chain excuses a validator that has just come back.
+const BLOCKS_ARE_AWAITED_FOR: u64 = 180_000;
 /// After a change of the signer, the next commits may still have signatures of the former one.
 const HANDOVER_BLOCKS: u64 = 3;
 /// A new signer waits for its first height. Its misses count once it has signed, or after this many blocks.
@@ -106,6 +108,8 @@ struct KeyRecord {
     polled_at: Mono,
     /// The last poll at which its node was silent, syncing or behind.
     behind_at: Mono,
+    /// The newest commit that had been read by then.
+    behind_at_height: u64,
 }
 
 /// Within this time (milliseconds) a vote shows in a commit, and the next commit is read.
@@ -256,7 +260,7 @@ impl Signatures {
         let Some(key) = self.keys.get_mut(slot) else { return };
         let head = poll.whole(Signal::Head).filter(|_| poll.whole(Signal::Syncing) != Some(1));
         if head.is_none_or(|head| head.saturating_add(spread(block_time)) < newest) {
-            key.behind_at = now;
+            (key.behind_at, key.behind_at_height) = (now, newest);
         }
         key.polled_at = now;
     }
@@ -339,6 +343,17 @@ impl Signatures {
         ValidatorWork { is_seen_on_chain: true, miss, doubt, owes_attestation: false }
     }
 
+    /// If its node is back, and the chain has made no block since that it could have signed: when to look again. That ends, because
+    /// the chain may be waiting for this validator.
+    fn awaits_blocks(&self, key: &KeyRecord, block_time: u64, now: Mono) -> Option<Mono> {
+        let back_for = now.since(key.behind_at);
+        let has_had_no_chance = key.behind_at_height > 0
+            && key.behind_at < key.polled_at
+            && self.height() <= key.behind_at_height + spread(block_time) + 1;
+        (has_had_no_chance && back_for < BLOCKS_ARE_AWAITED_FOR)
+            .then(|| key.behind_at.plus((back_for + 1).next_multiple_of(latency(block_time))))
+    }
+
     /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.
     pub fn pace(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Pace> {
         let key = self.keys.get(&*slot_of(&target.pod))?;
@@ -357,6 +372,9 @@ impl Signatures {
             && target.state.latest_values.heads.was_near_the_head() != Some(false)
         {
             return Some(Pace::InStepWithoutSigning);
+        }
+        if let Some(until) = self.awaits_blocks(key, block_time, now) {
+            return Some(Pace::CatchesUp(until));
         }
         let is_recent = |at: Mono| now.since(at) <= latency(block_time);
         let rises = target.state.latest_values.last_rise(Signal::Head).is_some_and(is_recent);

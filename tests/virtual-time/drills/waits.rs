@@ -46,6 +46,35 @@ fn hung_validator_signs_again_within_90_seconds_whenever_its_hang_begins() {
 }
 
 #[test]
+fn lone_node_is_not_restarted_for_a_compaction_of_55_seconds() {
+    for family in ["CometBFT", "Substrate"] {
+        let node = (family, "role: FullNode");
+        let report = run_on(node, "", "events: [{fault: hung, lasts: 55s, every: 603s}], expect: wait, for: 40m");
+        assert_eq!(report.restarts, 0, "{report:#?}");
+        assert_restarted_within(&run_on(node, "", HANG), 60..75);
+    }
+}
+
+#[test]
+fn validator_is_not_restarted_if_the_chain_pauses_around_the_end_of_its_compaction() {
+    for (at, lasts) in (335..=359).step_by(3).flat_map(|at| [(at, 15), (at, 30), (at, 50), (at, 90)]) {
+        let events = format!(
+            "events: [{{fault: hung, at: 300s, lasts: 45s}}, {{fault: chainHalt, at: {at}s, lasts: {lasts}s}}], \
+             expect: wait, for: 4m"
+        );
+        let report = run(&describe(VALIDATOR, "", &events));
+        assert_eq!(report.restarts, 0, "a pause of {lasts} s at {at} s: {report:#?}");
+    }
+}
+
+#[test]
+fn validator_that_returns_from_a_compaction_without_signing_is_restarted() {
+    let events = "events: [{fault: hung, at: 300s, lasts: 45s}, {fault: missesDuties, at: 340s, endedBy: [restart]}, \
+                  {fault: chainHalt, at: 352s, lasts: 30s}], expect: repair, for: 10m";
+    assert_restarted_within(&run(&describe(VALIDATOR, "", events)), 90..190);
+}
+
+#[test]
 fn costly_restart_and_a_written_wait_keep_three_minutes() {
     let written =
         "policy: {rules: [{name: preset/silent, signal: reachable, below: 1, for: 3m, clear: {for: 10s}}]}";
