@@ -6,7 +6,7 @@ use mainstay_signer::{
     keymanager::supervisor as key_supervisor,
     launcher::{PAUSE, STOP, key_file::Placement, supervisor},
     member::Member,
-    process::{self, Options, SignerError},
+    process::{self, KeySource, Options, SignerError},
     solana::supervisor as identity_supervisor,
 };
 
@@ -25,8 +25,11 @@ pub struct Args {
     #[arg(long)]
     member: String,
     /// The key: a `priv_validator_key.json` that only its owner may read
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["command", "keymanager", "solana"], conflicts_with_all = ["command", "keymanager", "solana"])]
+    #[arg(long, value_name = "FILE", required_unless_present_any = ["kms_socket", "command", "keymanager", "solana"], conflicts_with_all = ["kms_socket", "command", "keymanager", "solana"])]
     key: Option<PathBuf>,
+    /// Instead of a key: the socket to listen on for this member's tmkms, which has to dial nothing else
+    #[arg(long, value_name = "PATH", conflicts_with_all = ["command", "keymanager", "solana"])]
+    kms_socket: Option<PathBuf>,
     /// Folder of the signing state, which must outlive the pod: on a persistent volume
     #[arg(long, value_name = "DIR", required_unless_present = "command", conflicts_with = "command")]
     state: Option<PathBuf>,
@@ -113,7 +116,8 @@ impl Args {
     fn signer(self) -> Result<Options, SignerError> {
         // The parser requires both if there is no command.
         let state = self.lasting()?;
-        let (member, key) = (self.member(u64::MAX), self.key.unwrap_or_default());
+        let member = self.member(u64::MAX);
+        let key = self.kms_socket.map_or_else(|| KeySource::File(self.key.unwrap_or_default()), KeySource::Kms);
         Ok(Options { member, key, state, socket: self.socket, rpc: self.rpc, arbiter: self.arbiter })
     }
 

@@ -1,21 +1,34 @@
-//! PURE. Answers one message of the node, with a key and a [`DoubleSignGuard`].
+//! PURE. Answers one message of the node, with a [`DoubleSignGuard`], or approves it for a [key store](super::key_store).
 //!
 //! The public key and pings are always answered, on a standby too: a node does not start without them. A request that
 //! may not be signed gets a refusal, because a signer that does not answer would freeze its node.
 
 use super::{
     double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
-    key::{Key, Signature},
+    key::Signature,
     privval::{
         Malformed, Proposal, Reply, Request, Timestamp, Vote, canonical, canonical::Signed, request::Unfit,
     },
 };
 
-/// Signs with one key for one chain.
+/// One key on one chain.
 #[derive(Debug)]
-pub struct Signer {
-    chain: String,
-    key: Key,
+pub(crate) struct Validator {
+    pub chain: String,
+    pub public_key: [u8; 32],
+}
+
+/// A vote or a proposal, with the time that it is signed with.
+#[derive(Clone, Debug)]
+pub enum Approved<'a> {
+    Vote(Vote<'a>),
+    Proposal(Proposal<'a>),
+}
+
+#[derive(Clone, Copy, Debug)]
+pub struct Signatures {
+    pub message: Signature,
+    pub extension: Option<Signature>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,6 +45,8 @@ pub enum Outcome {
     Unfit,
     /// For another chain: refused without asking the guard.
     OtherChain,
+    /// Approved by the guard, but the key store gave no valid signature in time.
+    KeyStoreFailed,
 }
 
 struct Refusal {
@@ -39,67 +54,35 @@ struct Refusal {
     why: String,
 }
 
-impl Signer {
-    pub fn new(chain: impl Into<String>, key: Key) -> Self {
-        Self { chain: chain.into(), key }
-    }
-
-    /// Appends the answer to `message`, with its length in front, to `out`.
-    ///
-    /// A standby, too, answers with the public key and to pings: a node without these answers does not start.
-    pub fn answer<A: DoubleSignGuard>(
+impl Validator {
+    /// Appends the answer to `message` to `out`, unless it returns something to be signed first.
+    pub fn decide<'a, A: DoubleSignGuard>(
         &self,
-        message: &[u8],
+        message: &'a [u8],
         double_sign_guard: &mut A,
         out: &mut Vec<u8>,
-    ) -> Result<Outcome, Malformed> {
-        match Request::read(message)? {
-            Request::Ping => {
-                Reply::Pong.write(out);
-                Ok(Outcome::Ping)
-            }
+    ) -> Result<(Outcome, Option<Approved<'a>>), Malformed> {
+        let mut reply = |reply: Reply<'_>, outcome| {
+            reply.write(out);
+            (outcome, None)
+        };
+        Ok(match Request::read(message)? {
+            Request::Ping => reply(Reply::Pong, Outcome::Ping),
             // The bytes could be those of a vote, which would bypass the guard.
-            Request::Bytes => {
-                Reply::NoBytes("this signer signs only votes and proposals").write(out);
-                Ok(Outcome::Unfit)
-            }
+            Request::Bytes => reply(Reply::NoBytes("this signer signs only votes and proposals"), Outcome::Unfit),
             Request::PubKey { chain } => match self.of_chain(chain) {
-                Ok(()) => {
-                    Reply::PubKey(self.key.public()).write(out);
-                    Ok(Outcome::PubKey)
-                }
-                Err(Refusal { outcome, why }) => {
-                    Reply::NoPubKey(&why).write(out);
-                    Ok(outcome)
-                }
+                Ok(()) => reply(Reply::PubKey(&self.public_key), Outcome::PubKey),
+                Err(Refusal { outcome, why }) => reply(Reply::NoPubKey(&why), outcome),
             },
             Request::Vote { chain, vote } => match self.vote(chain, &vote, double_sign_guard) {
-                Ok((outcome, time)) => {
-                    let vote = Vote { time, ..vote };
-                    let signature = self.key.sign(&canonical::vote(&self.chain, &vote));
-                    let extension = self.extension(&vote);
-                    let extension = extension.as_ref().map_or(&[][..], |signature| signature);
-                    Reply::Vote(Vote { signature: &signature, extension_signature: extension, ..vote }).write(out);
-                    Ok(outcome)
-                }
-                Err(Refusal { outcome, why }) => {
-                    Reply::NoVote(&why).write(out);
-                    Ok(outcome)
-                }
+                Ok((outcome, time)) => (outcome, Some(Approved::Vote(Vote { time, ..vote }))),
+                Err(Refusal { outcome, why }) => reply(Reply::NoVote(&why), outcome),
             },
             Request::Proposal { chain, proposal } => match self.proposal(chain, &proposal, double_sign_guard) {
-                Ok((outcome, time)) => {
-                    let proposal = Proposal { time, ..proposal };
-                    let signature = self.key.sign(&canonical::proposal(&self.chain, &proposal));
-                    Reply::Proposal(Proposal { signature: &signature, ..proposal }).write(out);
-                    Ok(outcome)
-                }
-                Err(Refusal { outcome, why }) => {
-                    Reply::NoProposal(&why).write(out);
-                    Ok(outcome)
-                }
+                Ok((outcome, time)) => (outcome, Some(Approved::Proposal(Proposal { time, ..proposal }))),
+                Err(Refusal { outcome, why }) => reply(Reply::NoProposal(&why), outcome),
             },
-        }
+        })
     }
 
     /// Whether a vote is signed, and with which time.
@@ -140,12 +123,6 @@ impl Signer {
         }
     }
 
-    /// The signature of a vote's extension, if the vote has one. Signed again for each request: the application may have
-    /// changed the extension, and two signed extensions are not a double signature.
-    fn extension(&self, vote: &Vote<'_>) -> Option<Signature> {
-        vote.is_extended().then(|| self.key.sign(&canonical::extension(&self.chain, vote)))
-    }
-
     fn of_chain(&self, chain: &str) -> Result<(), Refusal> {
         if chain == self.chain {
             return Ok(());
@@ -160,6 +137,42 @@ fn again(earlier: &[u8], at: impl FnOnce(Timestamp) -> Vec<u8>) -> Result<(Outco
     match Signed::read(earlier) {
         Ok(Signed { time, .. }) if at(time) == earlier => Ok((Outcome::SignedAgain, time)),
         _ => Err(Refusal { outcome: Outcome::Refused, why: "a different message was signed here before".into() }),
+    }
+}
+
+impl Approved<'_> {
+    pub fn write_sign_bytes(&self, chain: &str) -> Vec<u8> {
+        match self {
+            Self::Vote(vote) => canonical::vote(chain, vote),
+            Self::Proposal(proposal) => canonical::proposal(chain, proposal),
+        }
+    }
+
+    /// An extension is signed again for each request: the application may have changed it, and two signed extensions are not a
+    /// double signature.
+    pub fn write_extension_bytes(&self, chain: &str) -> Option<Vec<u8>> {
+        match self {
+            Self::Vote(vote) if vote.is_extended() => Some(canonical::extension(chain, vote)),
+            Self::Vote(_) | Self::Proposal(_) => None,
+        }
+    }
+
+    /// Appends the answer with the key store's signatures. If it gave none, the guard's decision stands: it may have signed
+    /// all the same.
+    pub(crate) fn reply(self, outcome: Outcome, signed: Result<Signatures, String>, out: &mut Vec<u8>) -> Outcome {
+        match (self, &signed) {
+            (Self::Vote(vote), Ok(Signatures { message, extension })) => {
+                let extension_signature = extension.as_ref().map_or(&[][..], |signature| signature);
+                Reply::Vote(Vote { signature: message, extension_signature, ..vote })
+            }
+            (Self::Proposal(proposal), Ok(Signatures { message, .. })) => {
+                Reply::Proposal(Proposal { signature: message, ..proposal })
+            }
+            (Self::Vote(_), Err(why)) => Reply::NoVote(why),
+            (Self::Proposal(_), Err(why)) => Reply::NoProposal(why),
+        }
+        .write(out);
+        if signed.is_ok() { outcome } else { Outcome::KeyStoreFailed }
     }
 }
 
@@ -180,6 +193,7 @@ impl Outcome {
             Self::Refused => "refused",
             Self::Unfit => "unfit",
             Self::OtherChain => "other_chain",
+            Self::KeyStoreFailed => "key_store_failed",
         }
     }
 }

@@ -60,6 +60,7 @@ pub struct Counts {
     pub record_unreadable: Gauge,
     pub wrong_account: Gauge,
     pub rpc_errors: Counter,
+    pub key_store_ready: Gauge,
     waiting: Gauge,
     waits_for: Arc<Mutex<Option<String>>>,
 }
@@ -86,12 +87,13 @@ impl Counts {
             self.unknown_requests.clone(),
         );
         all.register("broken_connections", "Connections closed after an error, by reason", self.broken.clone());
-        all.register("signatures", "Signatures sent to the node, by step", self.signatures.clone());
+        all.register("signatures", "Signatures that were approved, by step", self.signatures.clone());
         all.register("refusals", "Refused requests for a signature, by reason", self.refusals.clone());
         all.register("holding", "Whether this process may sign", self.holding.clone());
         all.register("epoch", "Number of the last known signing term", self.epoch.clone());
         all.register("window_left", "Reserved heights that are left to sign", self.window_left.clone());
         all.register("latched", "Whether signing is blocked until an operator acts", self.locked_out.clone());
+        all.register("key_store_ready", "Whether its key or its tmkms can sign", self.key_store_ready.clone());
         all.register("rpc_errors", "Failed reads of the node's chain", self.rpc_errors.clone());
         all.register("api_errors", "Failed requests to the API server", self.api_errors.clone());
         all.register(

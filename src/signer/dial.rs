@@ -10,10 +10,11 @@ use tokio_util::sync::CancellationToken;
 use tracing::{debug, info, warn};
 
 use super::{
-    answer::{Outcome, Signer},
+    answer::Outcome,
     counts::Counts,
     double_sign_guard::DoubleSignGuard,
     frame::{self, Broken},
+    key_store::{KeyStore, Signer},
     privval::{Malformed, Unknown},
 };
 
@@ -46,7 +47,7 @@ impl Refusals {
 /// A node leaves the file of its socket behind, and cannot start again until that is removed.
 pub async fn dial<A: DoubleSignGuard>(
     socket: &Path,
-    signer: &Signer,
+    signer: &Signer<impl KeyStore>,
     double_sign_guard: &mut A,
     counts: &Counts,
     stop: &CancellationToken,
@@ -89,7 +90,7 @@ pub async fn dial<A: DoubleSignGuard>(
 /// Answers the requests on `stream` in order until it ends or `stop`. An answer in progress is completed first.
 pub async fn converse<S, A>(
     stream: S,
-    signer: &Signer,
+    signer: &Signer<impl KeyStore>,
     double_sign_guard: &mut A,
     counts: &Counts,
     stop: &CancellationToken,
@@ -106,7 +107,7 @@ where
                 break;
             }
             answer.clear();
-            let outcome = signer.answer(&message, double_sign_guard, &mut answer);
+            let outcome = signer.answer(&message, double_sign_guard, &mut answer).await;
             if matches!(outcome, Ok(Outcome::Unfit) | Err(_))
                 && let Some(request) = Unknown::find(&message)
             {

@@ -4,7 +4,7 @@
 //!
 //! - `privval/` is the protocol, tested against vectors made by `CometBFT`. [`answer`] answers one request and asks a
 //!   [`DoubleSignGuard`] about every vote and proposal. [`frame`] and [`dial`] are the socket, [`key`] and [`state`] the
-//!   node's files.
+//!   node's files. A [`key_store`] signs what the guard has approved: that key, or tmkms through [`kms`].
 //! - [`durable_guard`] is the guard in production: it stores each decision ([`store`], [`signature_log`]) before the
 //!   signature leaves. [`follow`] reads and writes the signing record for it, through a [`registry`].
 //! - [`chain`] and [`commit`] look for signatures of the key that this signer did not make; the [`first_signature`] signature waits
@@ -39,7 +39,9 @@ pub mod first_signature;
 pub mod follow;
 pub mod frame;
 pub mod key;
+pub mod key_store;
 pub mod keymanager;
+pub mod kms;
 pub mod last_height;
 pub mod launcher;
 pub mod member;
@@ -56,9 +58,10 @@ pub mod status_server;
 pub mod store;
 mod supervise;
 
-pub use answer::{Outcome, Signer};
+pub use answer::Outcome;
 pub use counts::Counts;
 pub use dial::{converse, dial};
 pub use double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest};
 pub use key::Key;
+pub use key_store::Signer;
 pub use state::State;

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::{hex, to_hex};
 use mainstay_net::{BuildError, Client, address::Reach};
 use mainstay_signing::split;
 use tokio::time::{Instant, sleep};
@@ -15,7 +15,6 @@ use tokio_util::sync::CancellationToken;
 use tracing::{info, warn};
 
 use super::{
-    answer::Signer,
     arbiter::{ArbiterError, PinFile, read_kubeconfig, watch_account},
     chain::Chain,
     counts::Counts,
@@ -23,6 +22,8 @@ use super::{
     durable_guard::DurableGuard,
     follow::follow,
     key::{Key, KeyError},
+    key_store::{KeyStore, Signer},
+    kms::Kms,
     member::{Member, Pages, StartError, termination_signal},
     signature_log::SignatureLog,
     store::{Slots, StoreError},
@@ -32,7 +33,7 @@ use super::{
 #[derive(Clone, Debug)]
 pub struct Options {
     pub member: Member,
-    pub key: PathBuf,
+    pub key: KeySource,
     /// The folder of the state that must survive a restart.
     pub state: PathBuf,
     /// The socket that the node listens on.
@@ -42,8 +43,17 @@ pub struct Options {
     pub arbiter: Option<PathBuf>,
 }
 
+#[derive(Clone, Debug)]
+pub enum KeySource {
+    File(PathBuf),
+    /// The socket that tmkms dials.
+    Kms(PathBuf),
+}
+
 #[derive(Debug, thiserror::Error)]
 pub enum SignerError {
+    #[error("failed to listen on {}: {error}; mount a writable emptyDir at its folder", path.display())]
+    KmsSocket { path: PathBuf, error: io::Error },
     #[error(transparent)]
     Key(#[from] KeyError),
     #[error(transparent)]
@@ -74,12 +84,34 @@ const AGAIN: Duration = Duration::from_millis(100);
 
 /// Runs a remote signer until a signal ends it.
 pub async fn run(options: Options) -> Result<(), SignerError> {
-    let key = Key::read(&options.key)?;
-    let chain = chain_of(&options, &key)?;
+    let (identity, counts) = (&options.member.identity, Counts::default());
+    let named = split(identity).and_then(|(chain, key)| Some((chain, <[u8; 32]>::try_from(hex(key)?).ok()?)));
+    let (chain, public) = named.ok_or_else(|| SignerError::Name(identity.clone()))?;
+    match &options.key {
+        KeySource::File(path) => {
+            let key = Key::read(path)?;
+            if *key.public() != public {
+                let (path, public) = (path.clone(), to_hex(key.public()).to_ascii_lowercase());
+                return Err(SignerError::OtherKey { path, public, identity: identity.clone() });
+            }
+            counts.key_store_ready.set(1);
+            Box::pin(serve(&options, &chain, key, counts)).await
+        }
+        KeySource::Kms(path) => {
+            let kms = Kms::listen(path, &chain, public, counts.key_store_ready.clone())
+                .map_err(|error| SignerError::KmsSocket { path: path.clone(), error })?;
+            tokio::select! {
+                ended = Box::pin(serve(&options, &chain, &kms, counts)) => ended,
+                () = kms.keep_connected() => Ok(()),
+            }
+        }
+    }
+}
+
+async fn serve(options: &Options, chain: &str, key: impl KeyStore, counts: Counts) -> Result<(), SignerError> {
     let member = &options.member;
     let me = member.drawn()?;
     let boot = me.boot;
-    let counts = Counts::default();
     let unusable = |error| SignerError::State { path: options.state.clone(), error };
     let mut signal = std::pin::pin!(termination_signal()?);
     // Lock the state before anything is read from it: another process may still change it.
@@ -105,7 +137,7 @@ pub async fn run(options: Options) -> Result<(), SignerError> {
     let (stop, over) = (CancellationToken::new(), CancellationToken::new());
     // The node's RPC is on loopback, which the operator's own probes must not reach.
     let client = Client::new(Reach::Anywhere, &[])?;
-    let mut own = Chain::new(client, &options.rpc, &chain, *key.public());
+    let mut own = Chain::new(client, &options.rpc, chain, *key.public());
     let signer = Signer::new(chain, key);
     let mut double_sign_guard = Arc::clone(&guard);
     let pages = Pages::serve(listener, &counts, &over);
@@ -140,18 +172,6 @@ pub async fn alone(folder: &Path, patience: Duration) -> Result<Slots, StoreErro
         said = true;
         sleep(AGAIN).await;
     }
-}
-
-/// The chain ID of the identity, if its public key is that of `key`.
-fn chain_of(options: &Options, key: &Key) -> Result<String, SignerError> {
-    let identity = &options.member.identity;
-    let (chain, public) = split(identity).ok_or_else(|| SignerError::Name(identity.clone()))?;
-    let own = to_hex(key.public()).to_ascii_lowercase();
-    if own != public {
-        let (path, identity) = (options.key.clone(), identity.clone());
-        return Err(SignerError::OtherKey { path, public: own, identity });
-    }
-    Ok(chain.into_owned())
 }
 
 /// This machine's time for the signature log, in milliseconds since the Unix epoch.

@@ -4,6 +4,7 @@
 //! The node sends requests, and the signer answers each one once and in order. Both send a `Message` with its length in
 //! front.
 
+pub mod as_node;
 pub mod canonical;
 pub mod message;
 pub mod reply;

@@ -153,9 +153,7 @@ async fn flood_of_requests_does_not_raise_the_ceiling_further() {
             let highest = lock(&signer.guard).gate().hold().map_or(101, |hold| hold.ceiling.0 + 1);
             let frame = prevote(highest.try_into().unwrap(), 1).frame();
             let mut out = Vec::new();
-            crate::signer::privval_signer()
-                .answer(crate::signer::messages(&frame)[0], &mut guard, &mut out)
-                .unwrap();
+            crate::signer::answer(crate::signer::messages(&frame)[0], &mut guard, &mut out).unwrap();
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
         stop.cancel();

@@ -8,10 +8,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use mainstay_signer::privval::message::PROPOSAL;
+use mainstay_signer::privval::message::{PRECOMMIT, PROPOSAL};
 
 use crate::signer::support::{
     api_server::Server,
+    key_store::{self, Fault},
     node::{SignRequest, Signatures, prevote},
     signer_process::{Node, PING, SignerPod, SignerProcess, public_key_request},
 };
@@ -69,6 +70,32 @@ fn signer_meets_its_limits_of_time_and_memory() {
     assert!(large < 16 * 1024);
     sign_steadily(&signer, &mut node, &mut signatures, height);
     assert!(anonymous_memory(&signer) < 16 * 1024);
+}
+
+/// A precommit, so that two signatures are verified.
+#[test]
+#[ignore = "measures this machine: needs a release build and no other load"]
+fn signer_adds_less_than_a_millisecond_to_a_key_store() {
+    let (server, pod, mut signatures) = (Server::start(100), SignerPod::with_kms(), Signatures::default());
+    let (_signer, store) = (pod.start(&server), key_store::start(pod.path("kms.sock"), Fault::None));
+    let mut node = pod.accept();
+    let (mut height, mut times) = (node.first_signed(&mut signatures, 101, 1), Vec::new());
+    while times.len() < 2_000 {
+        let round = i32::try_from(times.len() % 10).unwrap();
+        let frame = SignRequest { kind: PRECOMMIT, round, ..prevote(height + 1, 1) }.extended(100);
+        let begun = Instant::now();
+        let answer = node.ask(&frame).unwrap();
+        let took = begun.elapsed();
+        if signatures.read(&answer) {
+            times.push(took.saturating_sub(store.lock().unwrap().took));
+            height += i64::from(round == 9);
+        } else {
+            thread::sleep(Duration::from_millis(1));
+        }
+    }
+    let (own, disk) = (median(&mut times), durable_write(&pod.path("state")));
+    println!("a precommit without the time of the key store: {own:?}; a durable write alone: {disk:?}");
+    assert!(own.saturating_sub(disk) < Duration::from_millis(1));
 }
 
 /// Runs a signer for `AT_WORK` seconds with about fifty requests a second, ten rounds at each height: more than a fast chain

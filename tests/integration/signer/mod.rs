@@ -16,6 +16,7 @@ mod keymanager;
 mod keymanager_key_sets;
 mod keymanager_tls;
 mod keymanager_watermarks;
+mod kms;
 mod launcher;
 mod measurements;
 mod metrics;
@@ -32,7 +33,10 @@ mod vote_history;
 
 use std::sync::LazyLock;
 
-use mainstay_signer::{Counts, DoubleSignGuard, Key, Signer, converse, dial, frame::Broken};
+use futures::FutureExt;
+use mainstay_signer::{
+    Counts, DoubleSignGuard, Key, Outcome, Signer, converse, dial, frame::Broken, privval::Malformed,
+};
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::UnixListener,
@@ -49,6 +53,11 @@ fn key() -> Key {
 fn privval_signer() -> &'static Signer {
     static SIGNER: LazyLock<Signer> = LazyLock::new(|| Signer::new(CHAIN, key()));
     &SIGNER
+}
+
+/// A key in memory never waits.
+fn answer(message: &[u8], guard: &mut impl DoubleSignGuard, out: &mut Vec<u8>) -> Result<Outcome, Malformed> {
+    privval_signer().answer(message, guard, out).now_or_never().unwrap()
 }
 
 /// Runs a whole connection with the node's input `requests`. Returns the answers, the result and the metrics.

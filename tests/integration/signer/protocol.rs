@@ -199,7 +199,7 @@ fn invalid_vote_or_proposal_is_refused_without_asking_the_guard() {
         let mut message = Vec::new();
         put_message(&mut message, number, &body);
         let (mut double_sign_guard, mut out) = (AlwaysRefuse::default(), Vec::new());
-        let outcome = privval_signer().answer(&message, &mut double_sign_guard, &mut out).unwrap();
+        let outcome = crate::signer::answer(&message, &mut double_sign_guard, &mut out).unwrap();
         let expected = if fit { Outcome::Refused } else { Outcome::Unfit };
         assert_eq!((outcome, double_sign_guard.asked.len()), (expected, usize::from(fit)), "{content:x?}");
         assert!(out.len() < 200);
@@ -326,7 +326,7 @@ proptest! {
             }
         }
         let mut out = Vec::new();
-        match privval_signer().answer(&message, &mut AlwaysSign, &mut out) {
+        match crate::signer::answer(&message, &mut AlwaysSign, &mut out) {
             Ok(_) => prop_assert!(!out.is_empty() && out.len() <= reply::LONGEST),
             Err(_) => prop_assert!(out.is_empty()),
         }

@@ -13,7 +13,7 @@ use mainstay_signer::{
 use serde_json::Value;
 
 use crate::signer::{
-    CHAIN, key, privval_signer,
+    CHAIN, key,
     support::guards::{AlwaysRefuse, AlwaysSign, AlwaysSignAgain, LikeFileSigner},
     unhex,
 };
@@ -140,7 +140,7 @@ fn answers_match_cometbft() {
         }
         let mut found = Vec::new();
         let outcome =
-            privval_signer().answer(crate::signer::messages(request)[0], &mut AlwaysSign, &mut found).unwrap();
+            crate::signer::answer(crate::signer::messages(request)[0], &mut AlwaysSign, &mut found).unwrap();
         if outcome == Outcome::OtherChain {
             // The answers differ only in the text of the error.
             assert!(!refused.is_empty(), "{name}");
@@ -178,8 +178,7 @@ fn answers_to_repeated_requests_match_cometbft() {
         double_sign_guard.reason.clone_from(refused);
         let mut found = Vec::new();
         outcomes.push(
-            privval_signer()
-                .answer(crate::signer::messages(request)[0], &mut double_sign_guard, &mut found)
+            crate::signer::answer(crate::signer::messages(request)[0], &mut double_sign_guard, &mut found)
                 .unwrap()
                 .name(),
         );
@@ -216,19 +215,19 @@ fn different_content_is_not_signed_again() {
     for Exchange { name, request, .. } in requests {
         let request = crate::signer::messages(request)[0];
         let mut asked = AlwaysRefuse::default();
-        privval_signer().answer(request, &mut asked, &mut Vec::new()).unwrap();
+        crate::signer::answer(request, &mut asked, &mut Vec::new()).unwrap();
         let pairs = asked.sign_bytes.iter().flat_map(|asked| earlier.iter().map(move |earlier| (asked, earlier)));
         for (asked, earlier) in pairs {
             let same =
                 Signed::read(earlier).is_ok_and(|earlier| earlier.says_the_same(&Signed::read(asked).unwrap()));
             let outcome =
-                privval_signer().answer(request, &mut AlwaysSignAgain(earlier.clone()), &mut Vec::new()).unwrap();
+                crate::signer::answer(request, &mut AlwaysSignAgain(earlier.clone()), &mut Vec::new()).unwrap();
             let expected = if same { Outcome::SignedAgain } else { Outcome::Refused };
             assert_eq!(outcome, expected, "{name}");
             again += usize::from(same);
             refused += usize::from(!same);
         }
-        let broken = privval_signer().answer(request, &mut AlwaysSignAgain(vec![]), &mut Vec::new()).unwrap();
+        let broken = crate::signer::answer(request, &mut AlwaysSignAgain(vec![]), &mut Vec::new()).unwrap();
         assert!(!matches!(broken, Outcome::Signed | Outcome::SignedAgain));
     }
     assert!(again > 50 && refused > 500, "{again} {refused}");

@@ -6,6 +6,7 @@ pub mod client_pod;
 pub mod container;
 pub mod faulty_registry;
 pub mod guards;
+pub mod key_store;
 pub mod node;
 pub mod signer_process;
 pub mod solana_pod;

@@ -54,6 +54,7 @@ pub struct SignerPod {
     pub folder: TempDir,
     listener: UnixListener,
     listen: String,
+    has_kms: bool,
 }
 
 impl SignerPod {
@@ -65,12 +66,17 @@ impl SignerPod {
         fs::create_dir(folder.path().join("state")).unwrap();
         let listener = UnixListener::bind(folder.path().join("privval.sock")).unwrap();
         listener.set_nonblocking(true).unwrap();
-        Self { folder, listener, listen: ANY_PORT.into() }
+        Self { folder, listener, listen: ANY_PORT.into(), has_kms: false }
     }
 
     /// Like [`Self::new`], with metrics on a known port.
     pub fn with_metrics() -> Self {
         Self { listen: format!("127.0.0.1:{}", free_port()), ..Self::new() }
+    }
+
+    /// With metrics, and with the socket `kms.sock` instead of a key.
+    pub fn with_kms() -> Self {
+        Self { has_kms: true, ..Self::with_metrics() }
     }
 
     /// The signer's metrics.
@@ -91,7 +97,8 @@ impl SignerPod {
         let mut command = signer_command(&self.path("kubeconfig"), server, identity, &self.listen);
         // No RPC listens on port 1.
         command.args(["--state-may-vanish", "--rpc", "http://127.0.0.1:1"]);
-        command.arg("--key").arg(self.path("key.json")).arg("--state").arg(self.path("state"));
+        let (flag, file) = if self.has_kms { ("--kms-socket", "kms.sock") } else { ("--key", "key.json") };
+        command.arg(flag).arg(self.path(file)).arg("--state").arg(self.path("state"));
         command.arg("--socket").arg(self.path("privval.sock"));
         command
     }
