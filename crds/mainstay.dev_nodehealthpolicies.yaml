@@ -962,7 +962,9 @@ spec:
                     - max
                     type: object
                   move:
-                    description: Remove the pod from a lost or cordoned machine. Not for `Validator` and `Signer`. It needs the chart's `move.enabled`.
+                    description: |-
+                      Remove the pod from a lost or cordoned machine. Not for `Signer`; for `Validator` only with `sharedSlashingProtection`.
+                      It needs the chart's `move.enabled`.
                     properties:
                       after:
                         description: 'For how long the machine must not have been ready. Default: 2m.'
@@ -1217,8 +1219,8 @@ spec:
                     type: object
                   standby:
                     description: |-
-                      Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
-                      `Relayer`.
+                      Scale a workload to zero and its standby to one, when a restart has not helped or is not possible. Only for `Relayer`,
+                      and for `Validator` with `sharedSlashingProtection`.
                     properties:
                       kind:
                         default: Deployment
@@ -1559,6 +1561,11 @@ spec:
                 x-kubernetes-validations:
                 - message: 'name at least one label that a pod must carry, under matchLabels or as In or Exists under matchExpressions: an empty selector would mean every pod'
                   rule: (has(self.matchLabels) && size(self.matchLabels) > 0) || (has(self.matchExpressions) && self.matchExpressions.exists(e, e.operator == 'In' || e.operator == 'Exists'))
+              sharedSlashingProtection:
+                description: |-
+                  For a validator client of Ethereum: states that all its instances sign through the same Web3Signer or Dirk, and that all
+                  instances of a Web3Signer share one slashing database, so that `move` and `standby` may act. Default: false.
+                type: boolean
               telemetry:
                 default: []
                 description: Sources in addition to the preset's; a source of the same name replaces the preset's.
@@ -2149,8 +2156,8 @@ spec:
               message: 'failover is for the roles Validator and Signer: other roles have no key that only one pod may use; leave it out, their pods are re-routed and restarted'
               rule: '!has(self.remediation) || !has(self.remediation.failover) || self.role in [''Validator'', ''Signer'']'
             - fieldPath: .remediation
-              message: 'move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover'
-              rule: '!has(self.remediation) || !has(self.remediation.move) || !(self.role in [''Validator'', ''Signer''])'
+              message: 'move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover, or sharedSlashingProtection for an Ethereum client without keys'
+              rule: '!has(self.remediation) || !has(self.remediation.move) || !(self.role in [''Validator'', ''Signer'']) || (self.role == ''Validator'' && has(self.sharedSlashingProtection) && self.sharedSlashingProtection)'
             - fieldPath: .remediation
               message: 'resync is for the roles FullNode, Sentry and Validator: other roles have no chain data'
               rule: '!has(self.remediation) || !has(self.remediation.resync) || self.role in [''FullNode'', ''Sentry'', ''Validator'']'

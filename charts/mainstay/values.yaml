@@ -112,8 +112,9 @@ jobs:
   claims: []
 
 standby:
-  # Whether policies (remediation.standby) may fail a relayer over to another workload. Grants Mainstay the permission to
-  # scale Deployments and StatefulSets of its namespaces between zero and one replica.
+  # Whether policies (remediation.standby) may fail a relayer or a validator client without keys over to another workload.
+  # Grants Mainstay the permission to read the Deployments and StatefulSets of its namespaces, and to scale them between zero
+  # and one replica.
   enabled: false
   # The only workloads that it can scale, as NAMESPACE/NAME. Empty: any, and every Network has the condition Unbounded.
   workloads: []

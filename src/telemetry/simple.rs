@@ -19,6 +19,7 @@ use super::{
 
 /// Milliseconds.
 const AFTER_REFUSAL: u64 = 300_000;
+const SLASHING_DATABASE: &str = "slashing-protection-db-health-check";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Api {
@@ -43,6 +44,14 @@ pub struct Simple {
 #[derive(Deserialize)]
 struct Health {
     status: String,
+    #[serde(default)]
+    checks: Vec<HealthCheck>,
+}
+
+#[derive(Deserialize)]
+struct HealthCheck {
+    #[serde(default)]
+    id: String,
 }
 
 #[derive(Deserialize)]
@@ -161,6 +170,10 @@ impl Node for Simple {
                 404 => Err(AskError::unsupported()),
                 status => Err(AskError::invalid(&format!("HTTP {status}"))),
             });
+            // Only a signer with slashing protection has this check (26.4.2, `Eth2Runner.run`). Without its database it signs
+            // no attestation and no block.
+            let is_protected = |health: &Health| health.checks.iter().any(|check| check.id == SLASHING_DATABASE);
+            report.reported.has_slashing_protection = health.as_ref().ok().map(is_protected);
             report.report(Signal::SignerAnswers, health, |health| flag(health.status == "UP"));
         }
         Ok(())

@@ -78,7 +78,7 @@ const STATES: &[State] = &[
         name: "TargetEntry",
         stored: "known_since has_worked_before had_recent_block resumed_ages only_suspected inherited_refusal \
                  former_release healthy_at start",
-        derived: "pod slot first_seen first_head need_fails inspection run disk_full_in voter rivals is_shared remembers",
+        derived: "pod slot first_seen first_head need_fails has_slashing_protection inspection run disk_full_in voter rivals is_shared remembers",
         parts: "state answers",
         lost: &[
             ("doubted_until", "the other process of Mainstay is asked again before a step"),

@@ -58,6 +58,10 @@
 - apiGroups: [apps]
   resources: [deployments/scale, statefulsets/scale]
   verbs: [get, update]
+# To check that the standby of a validator client has no keys.
+- apiGroups: [apps]
+  resources: [deployments]
+  verbs: [get]
 {{- end }}
 {{- $granted := splitList "," (include "mainstay.granted" .) }}
 {{- if has "logs" $granted }}

@@ -102,8 +102,23 @@ pub struct Client {
     pub signing_folders: Vec<String>,
     /// The file that has all of its signing state; a `*` stands for any text. Without it, no validator of it gets new data.
     pub signing_state_file: Option<String>,
+    /// For a signer or a validator client: the settings that name the record of its signatures. Without one, that is at
+    /// `record_in_home` of the folder that the others name.
+    pub record_settings: Vec<String>,
+    pub record_home_settings: Vec<String>,
+    pub record_in_home: Option<String>,
+    /// The settings with which it leaves that record to its remote signer.
+    pub no_record_settings: Vec<String>,
     /// The settings with the address of a remote signer, which then has its key and its signing state.
     pub remote_signer_settings: Vec<String>,
+    /// For a validator client of Ethereum: the settings with which it uses Web3Signer and loads no key from its data, and those
+    /// that can give it a key all the same.
+    pub web3signer_settings: Vec<String>,
+    pub key_store_settings: Vec<String>,
+    /// The same for Dirk, whose slashing protection cannot be turned off.
+    pub dirk_settings: Vec<String>,
+    /// Whether no further setting can give it a key then.
+    pub uses_only_its_signer: bool,
 }
 
 impl std::ops::Deref for Client {
@@ -119,6 +134,8 @@ impl std::ops::Deref for Client {
 pub enum Trial {
     RealProgram,
     RecordedAnswers,
+    /// A simulation from its source, with real programs around it.
+    Simulation,
     /// It was only read from its source or its manual.
     #[default]
     Nothing,

@@ -5,6 +5,7 @@ mod catalogue;
 mod config_file;
 mod container;
 mod history;
+mod key_place;
 mod restart;
 mod sequencer;
 mod settings;
@@ -15,6 +16,7 @@ mod volumes;
 
 pub use catalogue::{Client, Names, Namesakes, Signs, Software, Trial, collect_names, find_client, list_clients};
 pub use container::{ContainerSetup, list_config_maps, list_containers};
+pub use key_place::KeyPlace;
 use serde_json::Value;
 pub use settings::{Setting, Settings};
 pub use signing::is_signing_state_file;
@@ -27,6 +29,7 @@ pub struct PodSetup {
     pub signing: Option<String>,
     /// The container whose settings name a remote signer.
     pub with_remote_signer: Option<Box<str>>,
+    pub key_place: KeyPlace,
     /// What shows that one keeps the state of every height.
     pub archive: Option<String>,
     /// The settings by which one may keep more than new data would have.
@@ -66,6 +69,7 @@ impl PodSetup {
                 .iter()
                 .find(|setup| setup.settings.has_remote_signer())
                 .map(|setup| setup.name.as_str().into()),
+            key_place: KeyPlace::read(&containers),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all))
                 .or_else(|| history::find_editing_script(pod_spec)),

@@ -67,6 +67,10 @@ impl ContainerSetup {
                 && self.list_clients().any(|client| client.kind == Some(Software::Beacon)))
     }
 
+    pub fn runs_tmkms(&self) -> bool {
+        self.list_clients().any(|client| client.id == "tmkms")
+    }
+
     /// Whether no file makes it sign.
     pub fn signs_only_by_flag(&self) -> bool {
         // A fork may keep the name of its original's program.

@@ -4,7 +4,7 @@ use mainstay_resources::policy::Role;
 use serde_json::Value;
 
 use super::{
-    ContainerSetup, Names, PodSetup, Settings, collect_names,
+    ContainerSetup, Names, PodSetup, Settings, Software, collect_names,
     container::{Mount, is_within},
     has_any_word, has_words, items, list_command, list_containers, slug, text,
 };
@@ -139,16 +139,18 @@ impl Mount<'_> {
 /// `setups`: those of [`list_containers`].
 pub(super) fn list_ephemeral(pod_spec: &Value, setups: &[ContainerSetup]) -> Vec<EphemeralVolume> {
     // Mainstay's signer keeps the slashing protection itself, and wants a client that forgets its keys.
-    let gets_keys = setups
-        .iter()
-        .any(|setup| ["identity", "member", "keymanager"].chunks(1).all(|flag| setup.settings.has_any(flag)));
+    let has_signer_with = |flag: &str| {
+        setups.iter().any(|setup| ["identity", "member", flag].chunks(1).all(|flag| setup.settings.has_any(flag)))
+    };
+    let (gets_keys, has_kms) = (has_signer_with("keymanager"), has_signer_with("kms-socket"));
     let mut found = Vec::new();
     for (container, setup) in list_containers(pod_spec).zip(setups) {
         let mounts: Vec<_> = Mount::list(container, pod_spec).collect();
         for mount in mounts.iter().filter(|mount| mount.is_ephemeral() && !mount.is_read_only) {
             let content = match (find_content(*mount, &mounts, setup), setup.find_signing().is_some()) {
                 (Content::Scratch, _) => Content::Scratch,
-                (_, true) if gets_keys => Content::Scratch,
+                (_, true) if gets_keys || (has_kms && setup.runs_tmkms()) => Content::Scratch,
+                (_, true) if has_record_elsewhere(&mounts, setup) => Content::Scratch,
                 (_, true) => Content::SlashingProtection,
                 (_, false) if has_peers(container) => Content::ChainData,
                 (content, false) => content,
@@ -166,6 +168,26 @@ pub(super) fn list_ephemeral(pod_spec: &Value, setups: &[ContainerSetup]) -> Vec
         }
     }
     found
+}
+
+/// Whether a signer or a validator client has the record of its signatures on a claim, or leaves it to Web3Signer.
+fn has_record_elsewhere(mounts: &[Mount<'_>], setup: &ContainerSetup) -> bool {
+    let (settings, is_lasting) =
+        (&setup.settings, |path: &str| Mount::find(mounts, path).is_some_and(Mount::is_persistent));
+    let find_path = |names: &[String]| {
+        let names: Vec<_> = names.iter().map(String::as_str).collect();
+        settings.find(&names).map(|setting| setting.value.trim_end_matches('/').to_owned())
+    };
+    setup
+        .list_clients()
+        .filter(|client| client.kind != Some(Software::Beacon) || setup.runs_validator_client())
+        .any(|client| {
+            let path = find_path(&client.record_settings).or_else(|| {
+                Some(format!("{}/{}", find_path(&client.record_home_settings)?, client.record_in_home.as_ref()?))
+            });
+            path.is_some_and(|path| is_lasting(&path))
+                || client.no_record_settings.iter().any(|name| settings.find_enabled(&[name]).is_some())
+        })
 }
 
 fn has_peers(container: &Value) -> bool {

@@ -2,7 +2,7 @@
 
 use super::Fleet;
 use crate::{
-    client::CONTAINER_RESTART_ADVICE,
+    client::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume, KeyPlace},
     plan::steps::Right,
     pod::{PodView, respell_image},
     policy::Policy,
@@ -15,7 +15,13 @@ impl Policy {
         let setup = Some(&pod.details.setup).filter(|setup| !setup.ephemeral_volumes.is_empty())?;
         let volumes =
             setup.list_ephemeral_data(&self.node_container(pod)?.name, self.role, self.volume.as_deref());
-        Some(volumes.iter().find(|volume| !self.disposable_volumes.contains(&volume.name))?.explain_loss())
+        let signer_has_the_record =
+            self.shared_slashing_protection && !matches!(setup.key_place, KeyPlace::InPod(_));
+        let may_go = |volume: &EphemeralVolume| {
+            self.disposable_volumes.contains(&volume.name)
+                || (signer_has_the_record && volume.content == Content::SlashingProtection)
+        };
+        Some(volumes.iter().find(|volume| !may_go(volume))?.explain_loss())
     }
 }
 

@@ -150,6 +150,7 @@ impl Fleet {
                         inherited_refusal: None,
                         chain_has_risen: false,
                         need_fails: false,
+                        has_slashing_protection: None,
                         optimism: Optimism::default(),
                         unexecuted: None,
                         former_release: entry.former_releases.note_new(policy, pod, now),

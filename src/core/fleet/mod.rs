@@ -77,6 +77,7 @@ mod results;
 mod rollouts;
 mod seen;
 mod sequencers;
+mod shared_signers;
 mod signatures;
 mod signers;
 mod sizes;
@@ -243,6 +244,8 @@ struct TargetEntry {
     /// Whether a pod that it needs fails in a way that its own head does not show; for a signer without a source, whether its
     /// validator waits for it.
     need_fails: bool,
+    /// For Web3Signer, by its last answer.
+    has_slashing_protection: Option<bool>,
     /// For a beacon node.
     optimism: optimism::Optimism,
     unexecuted: Option<UnexecutedBlock>,
@@ -334,6 +337,7 @@ impl Fleet {
         }
         entry.polled_sources.note(rank, poll);
         target.state.work.sequencing.note(poll);
+        target.has_slashing_protection = poll.reported.has_slashing_protection.or(target.has_slashing_protection);
         target.run.note(poll, target.state.health().kind);
         let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
         for derived in target.state.work.role.note_poll(poll, &asked.kind, &entry.policy, &networks) {

@@ -468,6 +468,9 @@ fn target_facts(
             .flatten(),
         rollout_switch: None,
         possible_key: asks_for_keys.then(|| policy.explain_possible_key(&target.pod)).flatten(),
+        overlap_risk: (policy.escalation.r#move.is_some() || policy.escalation.standby.is_some())
+            .then(|| fleet.find_overlap_risk(policy, &target.pod))
+            .flatten(),
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
         refusal_to_sign: super::refusals::find_refusal(policy, target),

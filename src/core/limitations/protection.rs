@@ -1,6 +1,9 @@
 //! Whether a failing pod would be restarted, re-routed, failed over and paged, and the one change for each that it would not.
 
-use mainstay_resources::policy::{Protection, Role};
+use mainstay_resources::{
+    Family,
+    policy::{Protection, Role},
+};
 
 use super::{Cluster, ConditionReason, Limitation, standing_obstacle};
 use crate::policy::{Policy, Step};
@@ -12,13 +15,26 @@ pub fn list_protection(
     cluster: Option<&Cluster<'_>>,
     has_group: bool,
 ) -> Vec<Protection> {
+    let pod = cluster.and_then(|cluster| cluster.decisions.snapshot().targets.first());
+    let setup = pod.map(|target| &target.pod.details.setup);
+    let has_group_step = policy.escalation.failover.is_some();
+    let has_remote_keys =
+        policy.shared_slashing_protection || setup.is_some_and(|setup| setup.key_place.explain_doubt().is_none());
     let of_role = match policy.role {
         Role::FullNode | Role::Sentry => Some(Step::Reroute),
         // The other members of a quorum go on without one that fails, and a standby would be a second signer of its share.
-        Role::Validator | Role::Signer if policy.has_quorum() && policy.escalation.failover.is_none() => None,
-        Role::Validator | Role::Signer => Some(Step::Failover),
+        Role::Validator | Role::Signer if has_group_step => Some(Step::Failover),
+        Role::Validator | Role::Signer if policy.has_quorum() || setup.is_some_and(|of| of.is_cosigner) => None,
+        // Web3Signer runs as several pods on one database, and tmkms fails over with its validator.
+        Role::Signer | Role::Oracle => None,
+        Role::Validator
+            if has_remote_keys && policy.escalation.r#move.is_some() && policy.escalation.standby.is_none() =>
+        {
+            None
+        }
+        Role::Validator if has_remote_keys => Some(Step::Standby),
+        Role::Validator => Some(Step::Failover),
         Role::Relayer => Some(Step::Standby),
-        Role::Oracle => None,
     };
     let describe = |step: Step| {
         let limiting = || {
@@ -45,7 +61,18 @@ fn find_missing_part(
 ) -> Option<&'static str> {
     let is_missing = policy.escalation.steps().all(|written| written != step);
     Some(match step {
-        Step::Failover if is_missing => "give it a standby in a FailoverGroup, and name that in the step failover",
+        Step::Failover if is_missing => match policy.family {
+            Family::CometBFT => {
+                "`mainstay protect` prints a failover group, also for tmkms; behind Horcrux, run a second node"
+            }
+            Family::EthereumConsensus => {
+                "`mainstay protect` prints a failover group for Lodestar; for other clients, see docs/failover/ethereum.md"
+            }
+            _ => "give it a standby in a FailoverGroup, and name that in the step failover",
+        },
+        Step::Standby if policy.role == Role::Validator && !policy.shared_slashing_protection => {
+            "if its signers share their slashing protection, write sharedSlashingProtection: true, and name a second workload without pods in the step standby"
+        }
         Step::Failover if !has_group => "create the FailoverGroup that the step failover names",
         Step::Standby if is_missing => "add a second workload without pods, and name both in the step standby",
         Step::Reroute if cluster.is_some_and(|cluster| cluster.decisions.snapshot().targets.len() == 1) => {

@@ -32,6 +32,10 @@ pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         add(ConditionReason::Guarded, "spec.remediation.rollout", &why);
     }
     let targets = &cluster.decisions.snapshot().targets;
+    if let Some((pod, why)) = targets.iter().find_map(|of| Some((&of.pod.name, of.facts.overlap_risk.as_ref()?))) {
+        let field = if steps.standby.is_some() { "spec.remediation.standby" } else { "spec.remediation.move" };
+        add(ConditionReason::Guarded, field, &format!("not possible for {pod}, because {why}"));
+    }
     for (right, field, _) in needs.into_iter().filter(|(.., is_needed)| *is_needed) {
         if !cluster.granted.contains(&right) {
             add(ConditionReason::NotGranted, field, &right.explain_absence());
@@ -89,6 +93,7 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
     let pod = &target.pod;
     let has_no_limit = || policy.resized_container(pod).is_none_or(|container| container.memory_limit.is_none());
     match right {
+        Right::Move if policy.shared_slashing_protection => explain_tie(pod).map(Into::into),
         Right::Move if target.facts.has_signed => Some("it has shown a signing key".into()),
         Right::Resync | Right::Snapshots if target.facts.has_signed && target.facts.signing_state.is_none() => {
             policy.locate_signing_state(pod).err()

@@ -169,6 +169,7 @@ pub(super) fn escalation(
     written: Option<&Remediation>,
     base: Escalation,
     (family, role): (Family, Role),
+    shares_slashing_protection: bool,
 ) -> Result<Escalation, Problem> {
     let Some(written) = written else {
         return Ok(base);
@@ -194,9 +195,17 @@ pub(super) fn escalation(
         memory: written.memory.as_ref().map(step_settings::compile_memory),
         upgrade: written.upgrade.as_ref().map(|step| step_settings::compile_upgrade(step, role)).transpose()?,
         rollout: written.rollout.as_ref().map(step_settings::compile_rollout).transpose()?,
-        r#move: written.r#move.as_ref().map(|step| step_settings::compile_move(step, role)).transpose()?,
+        r#move: written
+            .r#move
+            .as_ref()
+            .map(|step| step_settings::compile_move(step, signs && !shares_slashing_protection))
+            .transpose()?,
         resync: written.resync.as_ref().map(|step| step_settings::compile_resync(step, role)).transpose()?,
-        standby: written.standby.as_ref().map(|step| step_settings::compile_standby(step, role)).transpose()?,
+        standby: written
+            .standby
+            .as_ref()
+            .map(|step| step_settings::compile_standby(step, role == Role::Relayer || shares_slashing_protection))
+            .transpose()?,
         reroute: written.reroute.as_ref().map(|step| reroute(step, base.reroute)).transpose()?,
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,
         job: written.job.as_ref().map(|step| job(step, signs)).transpose()?,

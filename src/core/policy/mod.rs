@@ -87,6 +87,8 @@ pub struct Policy {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub without_keys: bool,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub shared_slashing_protection: bool,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_sequencer: bool,
     /// They only lead to the cause, which is recorded.
     #[serde(skip)]

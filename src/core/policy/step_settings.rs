@@ -116,9 +116,9 @@ pub struct MoveStep {
     pub within: Duration,
 }
 
-pub(super) fn compile_move(written: &Move, role: Role) -> Result<MoveStep, Problem> {
-    if matches!(role, Role::Validator | Role::Signer) {
-        let help = "a machine that cannot be reached may still sign: use failover";
+pub(super) fn compile_move(written: &Move, has_keys: bool) -> Result<MoveStep, Problem> {
+    if has_keys {
+        let help = "a machine that cannot be reached may still sign: use failover, or sharedSlashingProtection for an Ethereum client without keys";
         return Err(Problem::new("spec.remediation.move", help));
     }
     Ok(MoveStep {
@@ -227,9 +227,9 @@ pub(super) fn compile_upgrade(written: &Upgrade, role: Role) -> Result<UpgradeSt
     })
 }
 
-pub(super) fn compile_standby(written: &Standby, role: Role) -> Result<Standby, Problem> {
-    if role != Role::Relayer {
-        let help = "only relayers may overlap on a lost machine: use failover for what has a signing key";
+pub(super) fn compile_standby(written: &Standby, may_overlap: bool) -> Result<Standby, Problem> {
+    if !may_overlap {
+        let help = "only relayers, and Ethereum clients with sharedSlashingProtection, may overlap on a lost machine: use failover for what has a signing key";
         return Err(Problem::new("spec.remediation.standby", help));
     }
     if written.primary == written.secondary {

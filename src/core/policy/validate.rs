@@ -47,7 +47,9 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
     let usual_rules: Vec<_> = base.rules.into_iter().map(|(rule, _)| rule).collect();
     let rules = rules(&spec.rules, usual_rules.clone(), &sources)?;
     let usual_restart = base.escalation.restart;
-    let mut escalation = escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role))?;
+    let shared_slashing_protection = read_shared_slashing_protection(spec, family)?;
+    let mut escalation =
+        escalation(spec.remediation.as_ref(), base.escalation, (family, spec.role), shared_slashing_protection)?;
     if let Some(failover) = escalation.failover.as_mut().filter(|_| written::has_printed_cooldown(spec)) {
         failover.cooldown = 0;
     }
@@ -96,6 +98,7 @@ pub fn validate(object: &NodeHealthPolicy, chain: impl Into<ChainKind>) -> Resul
         disposable_volumes: spec.disposable_volumes.clone(),
         only_sequencer: spec.only_sequencer.unwrap_or_default(),
         without_keys: spec.without_keys.unwrap_or_default(),
+        shared_slashing_protection,
         log_lines: spec.log_lines.iter().enumerate().map(own_line).collect::<Result<_, _>>()?,
         written,
         anomalies: spec.anomalies.unwrap_or_default(),
@@ -363,4 +366,17 @@ pub(super) fn count(written: Option<i32>, base: u32, least: u32, place: &str) ->
             .filter(|number| *number >= least)
             .ok_or_else(|| Problem::new(place, format!("write a whole number of at least {least}")))
     })
+}
+
+fn read_shared_slashing_protection(
+    spec: &mainstay_resources::policy::NodeHealthPolicySpec,
+    family: mainstay_resources::Family,
+) -> Result<bool, Problem> {
+    use mainstay_resources::{Family::EthereumConsensus, policy::Role::Validator};
+    let is_stated = spec.shared_slashing_protection.unwrap_or_default();
+    if is_stated && (family, spec.role) != (EthereumConsensus, Validator) {
+        let help = "it is for validator clients of Ethereum: leave it out";
+        return Err(Problem::new("spec.sharedSlashingProtection", help));
+    }
+    Ok(is_stated)
 }

@@ -21,6 +21,8 @@ pub struct Reported {
     /// Whether op-node makes blocks, and whether op-conductor decides that.
     pub is_sequencing: Option<bool>,
     pub has_conductor: Option<bool>,
+    /// Whether Web3Signer checks each request against its database.
+    pub has_slashing_protection: Option<bool>,
     /// The state of the node's application.
     pub state: Option<AppState>,
     /// The chain's planned upgrade; `Some(None)` if there is none.

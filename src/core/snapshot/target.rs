@@ -82,6 +82,9 @@ pub struct TargetFacts {
     /// Why it may have one that it has not shown. Only for the same policies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_key: Option<String>,
+    /// Why a pod that signs must not run beside its replacement. Only for policies with `move` or `standby`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub overlap_risk: Option<String>,
     /// What a removal of the pod would drop without the consent of its policy.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ephemeral_data: Option<Box<EphemeralData>>,

@@ -40,6 +40,7 @@ pub struct ShortWaits {
 
 /// What the restart of one pod costs.
 #[derive(Clone, Copy, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct RestartFacts {
     pub cost: RestartCost,
     pub is_validator: bool,

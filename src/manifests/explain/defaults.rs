@@ -27,6 +27,7 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
         volume,
         disposable_volumes,
         without_keys,
+        shared_slashing_protection,
         only_sequencer,
         log_lines: _,
         anomalies,
@@ -76,6 +77,9 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
     }
     if *only_sequencer {
         spec["onlySequencer"] = json!(true);
+    }
+    if *shared_slashing_protection {
+        spec["sharedSlashingProtection"] = json!(true);
     }
     if *without_keys {
         spec["withoutKeys"] = json!(true);

@@ -64,7 +64,7 @@ pub use replicas::other_replicas;
 pub use resize::set_memory_limit;
 pub use restart::{RestartOrder, delete_by_force, restart, try_eviction};
 pub use rotate::{RotationOrder, add_label, bring_all_back, rotate};
-pub use scale::{Replicas, read_replicas, scale};
+pub use scale::{Replicas, read_pod_setup, read_replicas, scale};
 pub use scope::{listed, scopes};
 pub use services::{ServiceList, read_upstream_services};
 pub use serving::set_serving;

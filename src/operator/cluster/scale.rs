@@ -2,6 +2,7 @@
 
 use k8s_openapi::api::autoscaling::v1::Scale;
 use kube::{Client, api::PostParams, core::Request};
+use mainstay_core::client::PodSetup;
 use mainstay_resources::WorkloadKind;
 
 use super::{
@@ -18,6 +19,26 @@ pub struct Replicas {
     name: String,
 }
 
+fn name_collection(namespace: &str, kind: WorkloadKind) -> String {
+    let plural = match kind {
+        WorkloadKind::Deployment => "deployments",
+        WorkloadKind::StatefulSet => "statefulsets",
+    };
+    format!("/apis/apps/v1/namespaces/{namespace}/{plural}")
+}
+
+/// What its next pod would be started with; `None` if there is no such workload.
+pub async fn read_pod_setup(
+    actuator: &Client,
+    namespace: &str,
+    kind: WorkloadKind,
+    name: &str,
+) -> Result<Option<PodSetup>, Failed> {
+    let collection = Request::new(name_collection(namespace, kind));
+    let workload = super::objects::get(actuator, "read a workload", &collection, name).await?;
+    Ok(workload.map(|workload| PodSetup::read(&workload["spec"]["template"]["spec"])))
+}
+
 pub async fn read_replicas(
     actuator: &Client,
     namespace: &str,
@@ -25,11 +46,7 @@ pub async fn read_replicas(
     name: &str,
 ) -> Result<Replicas, Failed> {
     const DOING: &str = "read the replicas of a workload";
-    let plural = match kind {
-        WorkloadKind::Deployment => "deployments",
-        WorkloadKind::StatefulSet => "statefulsets",
-    };
-    let collection = format!("/apis/apps/v1/namespaces/{namespace}/{plural}");
+    let collection = name_collection(namespace, kind);
     let request = Request::new(&collection).get_subresource("scale", name).map_err(unsent(DOING))?;
     let scale: Scale = call(DOING, Verb::Read, actuator.request(request)).await?;
     // The API leaves a zero out.

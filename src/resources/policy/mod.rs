@@ -70,7 +70,7 @@ const TIME: &str = "^[0-9]{1,6}(ms|s|m|h)$";
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.reroute) || self.role in ['FullNode', 'Sentry']").message("reroute is for the roles FullNode and Sentry: a Service cannot choose between pods of other roles; to re-route the nodes that a relayer or an oracle uses, write it in the policy of those nodes").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.job) || !(self.role in ['Validator', 'Signer'])").message("job is not for the roles Validator and Signer: a job that restores older data could restore an older signing state, which leads to double signing").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.failover) || self.role in ['Validator', 'Signer']").message("failover is for the roles Validator and Signer: other roles have no key that only one pod may use; leave it out, their pods are re-routed and restarted").field_path(".remediation"))]
-#[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.move) || !(self.role in ['Validator', 'Signer'])").message("move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover").field_path(".remediation"))]
+#[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.move) || !(self.role in ['Validator', 'Signer']) || (self.role == 'Validator' && has(self.sharedSlashingProtection) && self.sharedSlashingProtection)").message("move is not for the roles Validator and Signer: a machine that cannot be reached may still sign; use failover, or sharedSlashingProtection for an Ethereum client without keys").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.remediation) || !has(self.remediation.resync) || self.role in ['FullNode', 'Sentry', 'Validator']").message("resync is for the roles FullNode, Sentry and Validator: other roles have no chain data").field_path(".remediation"))]
 #[x_kube(validation = Rule::new("!has(self.guard) || !has(self.guard.approvals) || self.mode == 'Approve'").message("guard.approvals goes with mode Approve: write mode: Approve, or leave it out").field_path(".guard"))]
 #[x_kube(validation = Rule::new(fresh_enough()).message("every and timeout of a source (the preset's: 5s and 2s) must together not exceed guard.evidenceMaxAge (the preset's: 30s), or all evidence would be too old: write a smaller every or a larger evidenceMaxAge"))]
@@ -129,6 +129,10 @@ pub struct NodeHealthPolicySpec {
     /// `move` and `resync` may act. It does not count against a key that a pod shows. Default: false.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub without_keys: Option<bool>,
+    /// For a validator client of Ethereum: states that all its instances sign through the same Web3Signer or Dirk, and that all
+    /// instances of a Web3Signer share one slashing database, so that `move` and `standby` may act. Default: false.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub shared_slashing_protection: Option<bool>,
     /// States that the rollup has no other sequencer, in this cluster or elsewhere, so that a stopped one may be restarted.
     /// Default: false.
     #[serde(skip_serializing_if = "Option::is_none")]

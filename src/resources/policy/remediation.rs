@@ -37,7 +37,8 @@ pub struct Remediation {
     pub rollout: Option<Rollout>,
     /// Remove the pod, so that its controller recreates it.
     pub restart: Option<Restart>,
-    /// Remove the pod from a lost or cordoned machine. Not for `Validator` and `Signer`. It needs the chart's `move.enabled`.
+    /// Remove the pod from a lost or cordoned machine. Not for `Signer`; for `Validator` only with `sharedSlashingProtection`.
+    /// It needs the chart's `move.enabled`.
     pub r#move: Option<Move>,
     /// Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
     pub resync: Option<Resync>,
@@ -48,8 +49,8 @@ pub struct Remediation {
     /// Let another member of a `FailoverGroup` sign, when restarts are used up or cannot help. Only for `Validator` and
     /// `Signer`.
     pub failover: Option<Failover>,
-    /// Scale a relayer's workload to zero and its standby to one, when a restart has not helped or is not possible. Only for
-    /// `Relayer`.
+    /// Scale a workload to zero and its standby to one, when a restart has not helped or is not possible. Only for `Relayer`,
+    /// and for `Validator` with `sharedSlashingProtection`.
     pub standby: Option<Standby>,
     /// Alert an operator when no other step is left, or when a target does not work and no repair is under way.
     pub page: Option<Page>,

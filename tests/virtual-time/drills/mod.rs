@@ -8,6 +8,7 @@ mod duties;
 mod first_alerts;
 mod hard_faults;
 mod history;
+mod keyless_clients;
 mod known_failures;
 mod many_at_once;
 mod messy_faults;

@@ -60,7 +60,7 @@ fn validator_is_not_restarted_if_the_chain_pauses_around_the_end_of_its_compacti
     for (at, lasts) in (335..=359).step_by(3).flat_map(|at| [(at, 15), (at, 30), (at, 50), (at, 90)]) {
         let events = format!(
             "events: [{{fault: hung, at: 300s, lasts: 45s}}, {{fault: chainHalt, at: {at}s, lasts: {lasts}s}}], \
-             expect: wait, for: 4m"
+             expect: wait, for: 9m"
         );
         let report = run(&describe(VALIDATOR, "", &events));
         assert_eq!(report.restarts, 0, "a pause of {lasts} s at {at} s: {report:#?}");

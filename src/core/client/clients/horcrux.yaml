@@ -11,3 +11,5 @@ work:
   counters: [{age: signer_seconds_since_last_local_ephemeral_share_time}]
   # It also asks for nonces while no node asks for a signature.
   quorum: {signatureAge: signer_seconds_since_last_precommit}
+recordHomeSettings: [home]
+recordInHome: state

@@ -18,3 +18,7 @@ identityFiles: [enr.dat, api-token.txt]
 signingFiles: [voting-keystore.json]
 prunedValues: {prune-blobs: ["true"], prune-payloads: ["true"], slots-per-restore-point: ["8192"]}
 killIsSafe: "validator_client/src/validator_store.rs (5.3.0): the slashing record is committed before a signature leaves"
+recordSettings: [validators-dir]
+recordHomeSettings: [datadir]
+recordInHome: validators
+noRecordSettings: [disable-slashing-protection-web3signer]

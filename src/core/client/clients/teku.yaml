@@ -15,3 +15,5 @@ identityFiles: [generated-node-key.dat, local-enr-seqno.dat]
 signingFolders: [slashprotection]
 prunedValues: {data-storage-mode: [minimal, prune]}
 # No killIsSafe: a kill leaves the locks of its key stores, which block the next start (KeystoreLocker.java).
+web3signerSettings: [validators-external-signer-url]
+keyStoreSettings: [validator-keys, validator-api-enabled]

@@ -4,3 +4,4 @@ kind: CometBftSigner
 programs: [tmkms]
 signs: Always
 triedOn: RealProgram
+recordSettings: [chain-state-file]

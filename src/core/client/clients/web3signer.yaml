@@ -8,3 +8,4 @@ portSettings: [http-listen-port]
 signs: Always
 hasNoData: true
 killIsSafe: "DbSlashingProtection.java: the record is committed before the signature is returned"
+triedOn: Simulation

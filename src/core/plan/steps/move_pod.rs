@@ -1,5 +1,5 @@
 //! `move` removes a pod from a lost or cordoned machine. Mainstay cannot switch a machine off, so the pod may still run: this
-//! is only for pods that sign nothing, and only while no replica of Mainstay reaches it.
+//! is only for pods that have no key, and only while no replica of Mainstay reaches it.
 
 use std::collections::BTreeSet;
 
@@ -49,7 +49,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
         }),
         (Guard::NodeUnfit, could_not_be_restarted),
         (Guard::NeverAnswered, |facts| start::never_answered(facts).filter(|_| is_eviction(facts))),
-        (Guard::SigningKey, plan::signing_key),
+        (Guard::SigningKey, |facts| {
+            if facts.policy.shared_slashing_protection { plan::overlap(facts) } else { plan::signing_key(facts) }
+        }),
         (Guard::Precondition, |facts| plan::precondition(facts, Step::Move)),
     ],
     limits: |escalation| {
@@ -150,7 +152,9 @@ fn plan_move(
                 target.node
             ));
         }
-        if let Some(doubt) = situation.find_signing_doubt(target) {
+        if let Some(doubt) = situation.find_signing_doubt(target)
+            && !situation.snapshot.policy.shared_slashing_protection
+        {
             return impossible(doubt);
         }
         // Unlike the guard `NeverAnswered`, this needs no word of the kubelet, which is lost too.

@@ -113,6 +113,10 @@ pub(super) fn signing_key(facts: &Facts<'_>) -> Option<Blocked> {
     .or_else(|| Blocked::because(facts.target.possible_key.as_ref()?))
 }
 
+pub(super) fn overlap(facts: &Facts<'_>) -> Option<Blocked> {
+    Blocked::because(facts.target.overlap_risk.as_ref()?)
+}
+
 pub(super) fn resize_is_locked(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
     ledger::resize_refused(facts.ledger, facts.policy, &facts.target.slot, step).and_then(Blocked::because)
 }

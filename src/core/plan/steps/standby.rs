@@ -1,5 +1,6 @@
 //! `standby` moves a relayer's work to its other workload. The first stops before the second starts: two relayers with one
-//! wallet stall each other. They lose nothing by that, so a lost machine needs no proof that it is off.
+//! wallet stall each other. They lose nothing by that, so a lost machine needs no proof that it is off. The same holds for
+//! an Ethereum validator client whose signer has the slashing protection.
 
 use std::sync::Arc;
 
@@ -54,6 +55,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::Evidence, |facts| checks::evidence_for(facts, Step::Standby).filter(|_| !facts.target.by_hand)),
         (Guard::WarmUp, |facts| start::pod_warms_up(facts).filter(|_| !is_triggered(facts))),
         (Guard::Starting, starts_in_time),
+        (Guard::SigningKey, super::plan::overlap),
         (Guard::Standby, may_scale),
     ],
     limits: |escalation| {
@@ -216,6 +218,6 @@ fn find_return(situation: &Situation<'_>) -> Vec<Due> {
         let facts = &target.facts;
         let has_served = facts.health.kind == HealthState::Healthy && facts.health_before >= after.as_millis();
         let is_due = has_served && !target.pod.terminating && belongs_to(&target.pod, *kind, secondary);
-        is_due.then(|| format!("{secondary} has relayed for {after}, so {primary} takes over again"))
+        is_due.then(|| format!("{secondary} has worked for {after}, so {primary} takes over again"))
     })
 }

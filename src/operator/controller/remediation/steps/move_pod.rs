@@ -37,7 +37,11 @@ impl Perform for Move {
         if action.method == RestartMethod::Eviction {
             return Progress::Done;
         }
-        if running.ctx.fleet().has_signed(&running.policy_key(), &pod) {
+        if let Some(snapshot) = running.snapshot().filter(|of| of.policy.shared_slashing_protection) {
+            if let Some(why) = running.ctx.fleet().find_overlap_risk(&snapshot.policy, &pod) {
+                return Progress::Waits(why);
+            }
+        } else if running.ctx.fleet().has_signed(&running.policy_key(), &pod) {
             return Progress::Failed("the replica has shown a signing key, so it is not deleted by force".into());
         }
         match find_sign_of_life(running, action, &pod).await {

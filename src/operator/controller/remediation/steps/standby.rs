@@ -4,7 +4,7 @@ use mainstay_core::{
     pod::belongs_to,
     remediation::{Observation, Outcome, Progress},
 };
-use mainstay_resources::StandbyAction;
+use mainstay_resources::{StandbyAction, policy::Role};
 
 use super::{Perform, RunningRemediation, no_action};
 use crate::cluster::{self, Replicas};
@@ -63,26 +63,40 @@ impl Perform for Standby {
     }
 }
 
-/// Nothing is stopped unless the other workload can be read too.
+/// Nothing is stopped unless the other workload can be read too, and has no key of its own.
 async fn read_both(
     running: &RunningRemediation<'_>,
     action: &StandbyAction,
 ) -> Result<(Replicas, Replicas), cluster::Outcome> {
-    let read = async |name: &str| {
-        let read =
-            cluster::read_replicas(&running.ctx.clients.actuator, &running.key.namespace, action.kind, name).await;
-        read.map_err(|failed| match failed.outcome {
-            cluster::Outcome::Gone => cluster::Outcome::Refused(format!("there is no {:?} {name}", action.kind)),
-            cluster::Outcome::Refused(why) => {
-                cluster::Outcome::Refused(format!("install the chart with standby.enabled=true: {why}"))
-            }
-            outcome => outcome,
-        })
+    let (actuator, namespace) = (&running.ctx.clients.actuator, &running.key.namespace);
+    let explain = |name: &str, outcome| match outcome {
+        cluster::Outcome::Gone => cluster::Outcome::Refused(format!("there is no {:?} {name}", action.kind)),
+        cluster::Outcome::Refused(why) => {
+            cluster::Outcome::Refused(format!("install the chart with standby.enabled=true: {why}"))
+        }
+        outcome => outcome,
     };
-    Ok((read(&action.from).await?, read(&action.to).await?))
+    let read = async |name: &str| {
+        let read = cluster::read_replicas(actuator, namespace, action.kind, name).await;
+        read.map_err(|failed| explain(name, failed.outcome))
+    };
+    let both = (read(&action.from).await?, read(&action.to).await?);
+    let snapshot =
+        running.snapshot().ok_or_else(|| cluster::Outcome::Refused("its policy is not evaluated".into()))?;
+    if snapshot.policy.role != Role::Relayer {
+        // After the replicas: if the template changes from now on, their write is refused.
+        let (name, policy) = (&action.to, &snapshot.policy);
+        let setup = cluster::read_pod_setup(actuator, namespace, action.kind, name).await;
+        let setup = setup.map_err(|failed| explain(name, failed.outcome))?;
+        let keys = setup.ok_or_else(|| explain(name, cluster::Outcome::Gone))?.key_place;
+        if let Some(why) = running.ctx.fleet().explain_shared_signer(policy, &keys) {
+            return Err(cluster::Outcome::Refused(format!("{name} could get the keys slashed: {why}")));
+        }
+    }
+    Ok(both)
 }
 
-/// The name of a pod of the stopped workload that may still relay.
+/// The name of a pod of the stopped workload that may still work.
 async fn find_running_pod(running: &RunningRemediation<'_>, action: &StandbyAction) -> Option<String> {
     let (ctx, snapshot) = (running.ctx, running.snapshot()?);
     for pod in
