@@ -35,6 +35,9 @@ const KINDS: [(&str, &str, &str); 12] = [
     ("SigningIdentity", OWN, "signingidentities"),
 ];
 
+const EDIT_A_COPY: &str = "The validator can stay as it is: make the changes in a copy of its manifests, and pass that and its Network with -f. \
+    The members need any ConfigMap or Secret that you add.\n";
+
 #[derive(Debug, clap::Args)]
 pub struct Args {
     /// The validator: statefulset/NAME or deployment/NAME; a name alone is that of a `StatefulSet`
@@ -46,7 +49,7 @@ pub struct Args {
     /// Read manifests instead of a cluster: the workload, its `ConfigMap`s and its Network. They do not show what a webhook adds to the pod
     #[arg(long, short, value_name = "FILE", requires_all = ["image", "public_keys"])]
     filename: Vec<String>,
-    /// For `CometBFT`: the Secret with `priv_validator_key.json`, unless the node mounts it as that file
+    /// For `CometBFT`: the Secret with `priv_validator_key.json`, unless the pod mounts or copies it as that file
     #[arg(long, value_name = "NAME")]
     key_secret: Option<String>,
     /// Your confirmation that a Secret of the pod has no validator key, and gives access to none; repeatable
@@ -125,6 +128,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
             Ok(protection) => protection,
             Err(obstacles) => {
                 say(&format!("No group was printed for {name}. In the way:"), &obstacles);
+                print_to_stderr(EDIT_A_COPY);
                 return Ok(ExitCode::from(1));
             }
         };

@@ -62,6 +62,13 @@ const OWN_GENESIS: &[&str] = &[
     "chain-info-files",
 ];
 
+/// Names of test networks, which many clients take as a flag.
+#[rustfmt::skip]
+const TEST_NETWORKS: [&str; 16] = [
+    "goerli", "prater", "ropsten", "rinkeby", "kovan", "kiln", "pyrmont", "ephemery", "chiado", "mordor", "chapel", "amoy", "mumbai",
+    "sepolia", "holesky", "hoodi",
+];
+
 fn find(family: Family, name: &str) -> Option<&'static Known> {
     let is_named = |known: &&Known| known.1 == name || known.3.contains(&slug(name).as_str());
     KNOWN.iter().filter(|known| known.0 == family).find(is_named)
@@ -170,25 +177,47 @@ pub(crate) fn read_chains(
     by_flag.or_else(by_label).map(|(chain, from)| Fact::guessed(vec![chain], from))
 }
 
-/// The chain that a client joins unless it is given another.
-pub(crate) fn find_default(
-    workload: &Workload,
-    container: &Container,
-    guess: &Guess,
-) -> Option<Fact<Vec<String>>> {
-    let client = guess.client?;
-    let mut names = workload.labels.values().chain([&workload.name, &workload.namespace]);
-    let is_test = names.any(|name| name.contains("testnet") || name.contains("devnet"));
-    let mut genesis = container.settings.find_all(OWN_GENESIS);
+/// Whether anything says that a client does not join its default chain.
+pub(crate) fn has_other_chain(workload: &Workload, container: &Container, guess: &Guess) -> bool {
+    let settings = &container.settings;
+    let is_test = |name: &str| {
+        slug(name).split('-').any(|word| TEST_NETWORKS.contains(&word))
+            || name.contains("testnet")
+            || name.contains("devnet")
+    };
+    let switches = settings.all.iter().filter(|of| of.is_flag() && ["", "true"].contains(&of.value.as_str()));
+    let mut names =
+        workload.labels.values().chain([&workload.name, &workload.namespace]).chain(switches.map(|of| &of.name));
     // The `--config` of Nethermind is a chain, and that of others a file.
-    let has_own_config = container.settings.find(&["config"]).is_some_and(|of| !of.value.contains(['/', '.']));
-    if is_test
+    let has_own_config = settings.find(&["config"]).is_some_and(|of| !of.value.contains(['/', '.']));
+    // Forks keep the name of the program, and a genesis is imported before the start.
+    let is_fork = guess.software == Software::Execution
+        && guess.client.is_some_and(|client| {
+            let image = container.image.join("-");
+            let mut names = client.programs.iter().cloned().chain(client.refines.iter().map(|name| slug(name)));
+            !names.any(|name| has_words(&image, &name)) || is_fork_of(client, &container.image[1])
+        });
+    let imports_genesis = guess.software == Software::Execution && {
+        let pod = workload.pod_spec.to_string();
+        pod.contains("genesis")
+            && pod.split(|letter: char| !letter.is_ascii_alphabetic()).any(|word| word == "init")
+    };
+    names.any(|name| is_test(name))
         || has_own_config
-        || container.settings.has_any(ID_SETTINGS)
-        || genesis.any(|setting| slug(&setting.value) != "mainnet")
-    {
-        return None;
-    }
+        || is_fork
+        || imports_genesis
+        || settings.has_any(ID_SETTINGS)
+        || settings.find_all(OWN_GENESIS).any(|setting| slug(&setting.value) != "mainnet")
+}
+
+/// Such as `core-geth` and `l2geth`.
+fn is_fork_of(client: &mainstay_core::client::Client, repository: &str) -> bool {
+    client.id == "geth" && repository.contains("geth") && repository != "geth"
+}
+
+/// The chain that a client joins unless it is given another.
+pub(crate) fn find_default(guess: &Guess) -> Option<Fact<Vec<String>>> {
+    let client = guess.client?;
     let family = client.kind?.family();
     let chain = if family == Family::Other {
         crate::described::qualify_chain(client, &client.chain)

@@ -12,7 +12,7 @@ use mainstay_core::client::{
 use super::{container::Container, has_words};
 
 /// Words in the images and names of containers that work beside nodes, and may have their ports or answer like them.
-const NO_NODES: [&str; 30] = [
+const NO_NODES: [&str; 35] = [
     "exporter",
     "proxy",
     "proxyd",
@@ -24,6 +24,11 @@ const NO_NODES: [&str; 30] = [
     "envoy",
     "traefik",
     "balancer",
+    "loadbalancer",
+    "lb",
+    "openresty",
+    "caddy",
+    "varnish",
     "sidecar",
     "healthcheck",
     "telemetry",

@@ -43,11 +43,17 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
             }
         }
     };
+    let leaders = find_leaders(components.len(), pairs);
+    // What speaks against the default of one speaks against that of its partners.
+    let doubted: BTreeSet<_> = (components.iter().zip(&leaders))
+        .filter(|(of, _)| chains::has_other_chain(of.workload, of.container, &of.guess))
+        .map(|(_, leader)| leader)
+        .collect();
     let use_defaults = |components: &mut [Component<'_>], are_nodes: bool| {
-        for of in
-            components.iter_mut().filter(|of| of.chains.is_none() && of.guess.software.is_node() == are_nodes)
-        {
-            of.chains = chains::find_default(of.workload, of.container, &of.guess);
+        for (of, leader) in components.iter_mut().zip(&leaders) {
+            if of.chains.is_none() && of.guess.software.is_node() == are_nodes && !doubted.contains(leader) {
+                of.chains = chains::find_default(&of.guess);
+            }
         }
     };
     inherit(components);
@@ -74,15 +80,32 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
     let of_nodes = components.iter().filter(|of| of.guess.software.is_node());
     let with_nodes: BTreeSet<_> =
         of_nodes.filter_map(|of| Some((of.guess.software.family(), of.chains.as_ref()?.value.first()?))).collect();
-    let choose = |component: &Component<'_>| {
+    // A signer has the chain of its node, also if that has no name.
+    let name_giver = |at: usize| {
+        let node = pairs.iter().find(|pair| pair.needed == at && pair.shares_chain).map(|pair| pair.user);
+        let is_signer = components[at].role.value == mainstay_resources::policy::Role::Signer;
+        &components[node.filter(|_| is_signer).unwrap_or(at)]
+    };
+    let choose = |(at, component): (usize, &Component<'_>)| {
         let (family, named) =
             (component.guess.software.family(), component.chains.as_ref().map_or(&[][..], |of| &of.value));
         // A relayer is judged best on a chain whose head is known.
         let chain = named.iter().find(|chain| with_nodes.contains(&(family, *chain))).or(named.first());
 
-        (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(component)))
+        (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(name_giver(at))))
     };
-    components.iter().map(choose).collect()
+    components.iter().enumerate().map(choose).collect()
+}
+
+/// For each component, the first of those that are on its chain by these pairs.
+fn find_leaders(count: usize, pairs: &[Pair]) -> Vec<usize> {
+    let mut leaders: Vec<_> = (0..count).collect();
+    // From an execution client to its beacon node, its validator client and that one's signer.
+    for pair in [pairs; 4].into_iter().flatten().filter(|pair| pair.shares_chain) {
+        let first = leaders[pair.user].min(leaders[pair.needed]);
+        (leaders[pair.user], leaders[pair.needed]) = (first, first);
+    }
+    leaders
 }
 
 /// Workloads share it only if they seem to be on one chain: a person writes one id for all of them.

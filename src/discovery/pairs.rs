@@ -109,10 +109,12 @@ pub(crate) fn find_pairs(inventory: &Inventory, components: &[Component<'_>]) ->
                     .chain(upstreams.map(|host| Mention { host, setting: None })),
             ),
         );
-        let is_partner = |pair: &Pair| {
-            pair.shares_chain && Some(components[pair.needed].guess.software) == find_partner_kind(software)
-        };
-        if !pairs[first..].iter().any(is_partner) {
+        let signer = (software == ValidatorClient).then_some(Web3Signer);
+        for kind in find_partner_kind(software).into_iter().chain(signer) {
+            let is_partner = |pair: &Pair| pair.shares_chain && components[pair.needed].guess.software == kind;
+            if pairs[first..].iter().any(is_partner) {
+                continue;
+            }
             // A sidecar may name any node for its own use, but not an Engine API.
             let urls =
                 own.workload.urls.iter().filter(|url| software == ValidatorClient || url.contains(ENGINE_PORT));

@@ -70,7 +70,9 @@ impl Container {
             let number = setting.or(usual)?;
             return Some(declared(number).unwrap_or((None, number)));
         }
-        if let Some(port) = setting.and_then(declared).filter(|port| !self.is_private(port)).or(own
+        // The setting says more than the name of its port, such as `debug`.
+        let is_open = |port: &Port| !self.is_private(port) || (is_metrics && !self.is_private(&(None, port.1)));
+        if let Some(port) = setting.and_then(declared).filter(is_open).or(own
             .and_then(declared)
             .filter(|port| guess.software.role() == Some(Role::Signer) || !self.is_private(port)))
         {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{
     Examined, Inventory,
-    advice::{Situation, advise},
+    advice::{Situation, advise, fit_to_signer},
     chains,
     examine::Component,
     items,
@@ -150,7 +150,8 @@ pub fn propose(
         let observers = count_observers(network.members.iter().map(|at| &components[*at]), &workload.namespace);
         let (object, counts) = (&objects[&chains[at]], (network.nodes, observers));
         let protection =
-            &predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
+            &mut predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
+        fit_to_signer(protection, own_pairs.iter().map(|pair| &components[pair.needed]));
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
         advice.changes.extend(gaps.into_iter().chain(describe_unread_network(component, network, &chains[at])));

@@ -3,13 +3,18 @@
 use mainstay_core::client::{Setting, Settings, items, text};
 use serde_json::{Value, json};
 
-use super::{Choices, Conversion, Validator, append, command::CommandLine, retain};
+use super::{
+    Choices, Conversion, Validator, append,
+    command::CommandLine,
+    key_steps, retain,
+    tmkms::{STATE_CLAIM, Tmkms},
+};
 use crate::rest::USUAL_REST_PORT;
 
 pub(super) const KEY_FILE: &str = "priv_validator_key.json";
 pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
 /// Peers accept only one node with each.
-const NODE_KEY_FILE: &str = "node_key.json";
+pub(super) const NODE_KEY_FILE: &str = "node_key.json";
 const SOCKET: &str = "/mainstay/socket/privval.sock";
 
 /// An init container may copy the configuration for the node.
@@ -53,27 +58,64 @@ fn find_other_file(validator: &Validator<'_>, settings: &Settings, mount: &Value
     named.map(|setting| format!("the file that {} names", setting.describe())).or(listed.map(Into::into))
 }
 
-pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Conversion, String> {
-    let settings = validator.read_setup(validator.container()).settings;
-    if let Some(setting) = settings.find_enabled(&["priv-validator-laddr"]) {
-        return Err(format!(
-            "it has a remote signer ({}): keep that, and see docs/failover/handovers.md#a-label",
-            setting.describe()
-        ));
-    }
-    let configured = settings.find(&["priv-validator-key-file"]).map_or("", |setting| &setting.value);
-    let mounted = find_mounted_key(validator, configured);
+pub(super) fn find_remote_signer(validator: &Validator<'_>) -> Option<String> {
+    let containers = [validator.container()].into_iter().chain(items(&validator.pod()["initContainers"]));
+    let mut all = containers.map(|container| validator.read_setup(container).settings);
+    all.find_map(|settings| settings.find_enabled(&["priv-validator-laddr"]).map(Setting::describe))
+}
+
+/// The Secret with the key file and its entry, and all Secrets that may have the key.
+fn find_key(
+    validator: &Validator<'_>,
+    choices: &Choices,
+    configured: &str,
+) -> (Option<(String, String)>, Vec<String>) {
+    let found = find_mounted_key(validator, configured).or_else(|| key_steps::find_copied_key(validator));
     let named = choices
         .key_secret
         .as_deref()
-        .filter(|name| mounted.as_ref().is_none_or(|(own, _)| own != name))
+        .filter(|name| found.as_ref().is_none_or(|(own, _)| own != name))
         .map(|name| (name, KEY_FILE.to_owned()));
-    let key_secrets: Vec<_> = named.iter().chain(&mounted).map(|(name, _)| (*name).to_owned()).collect();
-    let (secret, entry) = named.or(mounted).ok_or_else(|| {
+    let secrets = named.iter().chain(&found).map(|(name, _)| (*name).to_owned()).collect();
+    (named.or(found).map(|(secret, entry)| (secret.to_owned(), entry)), secrets)
+}
+
+/// The argument and the mount by which the signer reaches the key, and the volume of a key file.
+fn describe_key(
+    validator: &Validator<'_>,
+    key: Option<&(String, String)>,
+    has_tmkms: bool,
+) -> Result<(String, Value, Option<Value>), String> {
+    if has_tmkms {
+        let (argument, mount) = Tmkms::describe_socket();
+        return Ok((argument, mount, None));
+    }
+    if let Some(setting) = find_remote_signer(validator) {
+        return Err(format!(
+            "it has a remote signer ({setting}), and no tmkms of this namespace dials it: add the manifests of a tmkms with -f. Horcrux needs no group, only a second node; for other signers, see docs/failover/handovers.md#a-label"
+        ));
+    }
+    let (secret, entry) = key.ok_or_else(|| {
         format!(
             "no Secret is mounted as its {KEY_FILE}: put that file into a Secret, and name it with --key-secret"
         )
     })?;
+    let source = json!({"secretName": secret, "defaultMode": 0o440, "items": [{"key": entry, "path": KEY_FILE}]});
+    let mount = json!({"name": "mainstay-key", "mountPath": "/mainstay/key", "readOnly": true});
+    Ok((format!("--key=/mainstay/key/{KEY_FILE}"), mount, Some(json!({"name": "mainstay-key", "secret": source}))))
+}
+
+pub(super) fn convert(
+    validator: &Validator<'_>,
+    choices: &Choices,
+    tmkms: Option<&Tmkms<'_>>,
+) -> Result<Conversion, String> {
+    let settings = validator.read_setup(validator.container()).settings;
+    let configured = settings.find(&["priv-validator-key-file"]).map_or("", |setting| &setting.value);
+    let (key, mut key_secrets) = find_key(validator, choices, configured);
+    key_secrets.extend(tmkms.into_iter().flat_map(Tmkms::list_secrets));
+    let (key_argument, key_mount, key_volume) = describe_key(validator, key.as_ref(), tmkms.is_some())?;
+    let entry = key.map_or_else(|| KEY_FILE.to_owned(), |(_, entry)| entry);
     let mut line = CommandLine::read(validator, &SUBCOMMANDS)?;
     let former_line = line.clone();
     line.set("--priv_validator_laddr", &format!("unix://{SOCKET}"));
@@ -117,22 +159,21 @@ pub(super) fn convert(validator: &Validator<'_>, choices: &Choices) -> Result<Co
     if crate::container::list_ports(node).all(|(_, number)| number != port) {
         append(&mut node["ports"], [json!({"name": "rpc", "containerPort": port})]);
     }
-    volumes.push(json!({"name": "mainstay-key", "secret": {"secretName": secret, "defaultMode": 0o440, "items": [{"key": entry, "path": KEY_FILE}]}}));
+    volumes.extend(key_volume);
+    let notes = key_steps::leave_out(validator, &mut pod, &key_secrets);
     Ok(Conversion {
         pod,
         lines: [former_line, line],
         key_secrets,
         volumes,
         signer_arguments: vec![
-            format!("--key=/mainstay/key/{KEY_FILE}"),
+            key_argument,
             format!("--socket={SOCKET}"),
             format!("--rpc=http://127.0.0.1:{port}"),
         ],
-        signer_mounts: vec![
-            json!({"name": "mainstay-key", "mountPath": "/mainstay/key", "readOnly": true}),
-            socket,
-        ],
-        claims: Vec::new(),
+        signer_mounts: vec![key_mount, socket],
+        claims: Vec::from_iter(tmkms.map(|_| STATE_CLAIM)),
+        notes,
         source,
     })
 }

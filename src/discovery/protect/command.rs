@@ -10,12 +10,21 @@ use super::{
 
 const SHELLS: [&str; 5] = ["sh", "bash", "ash", "dash", "zsh"];
 
-fn is_shell(word: &str) -> bool {
+pub(super) fn is_shell(word: &str) -> bool {
     SHELLS.contains(&word.rsplit('/').next().unwrap_or(word))
 }
 
 pub(super) fn list_words(container: &Value) -> Vec<&str> {
     items(&container["command"]).iter().chain(items(&container["args"])).map(text).collect()
+}
+
+pub(super) fn find_inline_script<'a>(words: &[&'a str]) -> Option<&'a str> {
+    match words {
+        [shell, .., option, script] if is_shell(shell) && option.starts_with('-') && option.contains('c') => {
+            Some(script)
+        }
+        _ => None,
+    }
 }
 
 /// `--importKeystores` and `--import-keystores=x` are both `importkeystores`.
@@ -45,8 +54,8 @@ impl CommandLine {
                 subcommands[0]
             )
         };
-        let line = match &words[..] {
-            [shell, .., option, script] if is_shell(shell) && option.starts_with('-') && option.contains('c') => {
+        let line = match find_inline_script(&list_words(container)) {
+            Some(script) => {
                 let last = split_commands(script).pop().unwrap_or_default();
                 Self {
                     command: words[..words.len() - 1].to_vec(),
@@ -54,7 +63,7 @@ impl CommandLine {
                     words: last.words.into_iter().map(Into::into).collect(),
                 }
             }
-            _ => Self {
+            None => Self {
                 command: words.drain(..items(&container["command"]).len().min(1)).collect(),
                 script: None,
                 words,

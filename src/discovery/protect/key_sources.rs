@@ -5,7 +5,7 @@ use mainstay_resources::RESYNC_ORDERS;
 use serde_json::Value;
 
 use super::{
-    Choices, Conversion, Statement, Validator, cometbft, command::list_words, key_material,
+    Choices, Conversion, Software, Statement, Validator, cometbft, command::list_words, key_material, key_steps,
     script::may_start_a_node, validator::list_all_containers,
 };
 
@@ -24,16 +24,24 @@ pub(super) fn list_obstacles(
     conversion: Option<&Conversion>,
     choices: &Choices,
 ) -> Vec<String> {
-    let mut obstacles: Vec<_> = find_injection(validator).into_iter().collect();
-    obstacles.extend(items(&validator.pod()["volumes"]).iter().filter_map(check_volume));
+    let mut obstacles: Vec<_> = items(&validator.pod()["volumes"]).iter().filter_map(check_volume).collect();
     obstacles.extend(
         items(&validator.workload["spec"]["volumeClaimTemplates"])
             .iter()
             .filter_map(|claim| check_claim(text(&claim["metadata"]["name"]), claim)),
     );
-    obstacles.extend(
-        list_all_containers(validator.pod()).filter_map(|container| check_container(validator, container)),
-    );
+    let key_secrets = conversion.map_or(&[][..], |conversion| &conversion.key_secrets);
+    let mut refused = Vec::new();
+    for container in list_all_containers(validator.pod()) {
+        let is_cometbft = validator.software == Software::CometBft;
+        let is_init =
+            items(&validator.pod()["initContainers"]).contains(container) && container["restartPolicy"].is_null();
+        let is_edited = is_cometbft && (is_init || container == validator.container());
+        let by_steps =
+            key_steps::find_obstacle(validator, container, if is_cometbft { key_secrets } else { &[] }, is_edited);
+        refused.extend(by_steps.as_ref().map(|_| &container["name"]));
+        obstacles.extend(by_steps.into_iter().chain(check_container(validator, container)));
+    }
     for container in list_all_containers(conversion.map_or(validator.pod(), |conversion| &conversion.pod)) {
         let (name, places) = (text(&container["name"]), key_material::list_places(validator, container));
         if !places.is_empty() {
@@ -48,7 +56,10 @@ pub(super) fn list_obstacles(
             let name = text(&container["name"]);
             for secret in list_secrets(validator, container) {
                 if conversion.key_secrets.iter().any(|known| known == secret) {
-                    obstacles.push(format!("container {name} needs Secret {secret}, which has the key: only the signer may have that. Give the key a Secret of its own, and mount it directly into the node"));
+                    let why = format!(
+                        "container {name} has Secret {secret}, which has the key, and only the signer may have that: remove it from that container, and move what it needs of it to another Secret"
+                    );
+                    obstacles.extend((!refused.contains(&&container["name"])).then_some(why));
                 } else if !choices.other_secrets.iter().any(|known| known == secret) {
                     obstacles.push(format!("container {name} has Secret {secret}, which is not read: if it has no validator key, no mnemonic or backup that yields one, and gives access to none, say so with --other-secret {secret}"));
                 }
@@ -63,7 +74,7 @@ pub(super) fn list_obstacles(
     obstacles
 }
 
-fn find_injection(validator: &Validator<'_>) -> Option<String> {
+pub(super) fn find_injection(validator: &Validator<'_>) -> Option<String> {
     let metadata = &validator.workload["spec"]["template"]["metadata"];
     let mut names = ["annotations", "labels"]
         .into_iter()
@@ -139,9 +150,9 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             }
         }
     }
-    if scripts.iter().any(|script| script.contains("priv_validator_key")) || has_key(&container.to_string()) {
+    if has_key(&container.to_string()) {
         return Some(format!(
-            "container {name} handles a key file, and would do so in every copy: mount the key from a Secret directly into the node"
+            "container {name} handles a key file, whose content is in its manifest: remove that, and put the key into a Secret"
         ));
     }
     let node = validator.container();
@@ -150,12 +161,21 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             .iter()
             .any(|mount| items(&node["volumeMounts"]).iter().any(|own| own["name"] == mount["name"]));
     let starts_a_node = shares_files && scripts.into_iter().any(may_start_a_node);
-    (container != node && (starts_a_node || validator.read_setup(container).find_signing().is_some())).then(|| {
+    // The Secrets of an init container are judged by themselves.
+    let setup = validator.read_setup(container);
+    let is_init =
+        items(&validator.pod()["initContainers"]).contains(container) && container["restartPolicy"].is_null();
+    let signs = if is_init {
+        setup.settings.find_signing().is_some() && !setup.settings.has_remote_signer()
+    } else {
+        setup.find_signing().is_some()
+    };
+    (container != node && (starts_a_node || signs)).then(|| {
         format!("container {name} starts a node or has a key, and so may sign too: remove it from the pod")
     })
 }
 
-fn list_secrets<'a>(validator: &Validator<'a>, container: &'a Value) -> impl Iterator<Item = &'a str> {
+pub(super) fn list_secrets<'a>(validator: &Validator<'a>, container: &'a Value) -> impl Iterator<Item = &'a str> {
     let mounted =
         items(&container["volumeMounts"]).iter().map(|mount| validator.find_volume(mount)).flat_map(|volume| {
             items(&volume["projected"]["sources"])

@@ -7,8 +7,7 @@ use serde_json::{Value, json};
 use super::{Conversion, Validator, append, command::CommandLine, history, retain};
 
 /// The beginnings of flags that give it keys in other ways, or may.
-const OTHER_KEY_FLAGS: [&str; 5] =
-    ["interopindexes", "frommnemonic", "externalsigner", "remotekeysdir", "rcconfig"];
+const OTHER_KEY_FLAGS: [&str; 4] = ["interopindexes", "frommnemonic", "remotekeysdir", "rcconfig"];
 /// Those of key stores and of their passwords, with their former names.
 const KEY_FLAGS: [[&[&str]; 2]; 2] = [
     [&["--importKeystores", "--keystore"], &["--importKeystoresPassword", "--passphraseFile"]],
@@ -30,6 +29,9 @@ pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, Str
     let (line, container) = (CommandLine::read(validator, &["validator"])?, validator.container());
     if validator.read_setup(container).settings.find_enabled(&["distributed"]).is_some() {
         return Err("with --distributed it has shares of keys, and failover has not been checked with those: its cluster signs without it, so keep it under a Validator policy".into());
+    }
+    if line.list_flags().any(|(_, name)| name.starts_with("externalsigner")) {
+        return Err("with --externalSigner its keys are elsewhere, and it needs only a standby: see docs/failover/ethereum.md#clients-without-keys".into());
     }
     let flag = line
         .list_flags()
@@ -66,7 +68,7 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
             let found = path
                 .and_then(|path| validator.find_mount(path))
                 .filter(|mount| validator.find_volume(mount)["secret"].is_object());
-            let (mount, path) = found.zip(path).ok_or("its key stores or their passwords are not mounted from a Secret: mount them so, and name them with --importKeystores and --importKeystoresPassword")?;
+            let (mount, path) = found.zip(path).ok_or_else(|| explain_key_place(validator, path))?;
             signer_arguments.push(format!("--{flag}={path}"));
             for (list, item) in [(&mut signer_mounts, mount), (&mut volumes, validator.find_volume(mount))] {
                 if !list.contains(item) {
@@ -147,8 +149,26 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
         signer_mounts,
         volumes,
         claims: vec!["mainstay-client"],
+        notes: Vec::new(),
         source,
     })
+}
+
+fn explain_key_place(validator: &Validator<'_>, path: Option<&String>) -> String {
+    let volume = path.and_then(|path| validator.find_mount(path)).map(|mount| &mount["name"]);
+    let writers = items(&validator.pod()["initContainers"]).iter().filter(|init| {
+        items(&init["volumeMounts"]).iter().any(|mount| Some(&mount["name"]) == volume)
+            && super::key_sources::list_secrets(validator, init).next().is_some()
+    });
+    let removals: Vec<_> = writers
+        .map(|init| {
+            format!(", and remove container {} and every variable with a key or a password", text(&init["name"]))
+        })
+        .collect();
+    format!(
+        "its key stores or their passwords are not mounted from a Secret: mount them so, name them with --importKeystores and --importKeystoresPassword instead of --keystoresDir and --secretsDir{}",
+        removals.concat()
+    )
 }
 
 /// The key manager now listens only on loopback.

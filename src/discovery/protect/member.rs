@@ -4,7 +4,7 @@ use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
 use super::{
-    Conversion, Software, Validator, append, group::Group, repairs::Repairs, retain,
+    Conversion, Software, Validator, append, group::Group, repairs::Repairs, retain, tmkms::Tmkms,
     validator::list_all_containers,
 };
 
@@ -17,7 +17,7 @@ const LEAST_GRACE_SECONDS: u64 = 120;
 pub(super) fn describe(
     group: &Group<'_>,
     member: &str,
-    (conversion, repairs): (&Conversion, &Repairs),
+    (conversion, repairs, tmkms): (&Conversion, &Repairs, Option<&Tmkms<'_>>),
     image: &str,
 ) -> Result<[(&'static str, Value); 2], String> {
     let (validator, name) = (group.validator, group.name_set(member));
@@ -35,6 +35,9 @@ pub(super) fn describe(
     {
         pod["securityContext"]["fsGroup"] = json!(user);
         pod["securityContext"]["fsGroupChangePolicy"] = json!("OnRootMismatch");
+    }
+    if let Some(tmkms) = tmkms {
+        tmkms.add_to(&mut pod, validator);
     }
     repairs.add_init_container(&mut pod);
     append(&mut pod["initContainers"], [signer]);

@@ -8,6 +8,7 @@ mod group;
 mod history;
 mod key_material;
 mod key_sources;
+mod key_steps;
 mod lodestar;
 mod member;
 mod proposer_settings;
@@ -15,12 +16,15 @@ mod protocol;
 mod public_keys;
 mod repairs;
 mod script;
+mod script_files;
 mod sites;
+mod tmkms;
 mod validator;
 
 use serde_json::Value;
 
 pub use sites::Sites;
+use tmkms::Tmkms;
 pub use validator::{Keys, Software, Validator};
 
 /// What only the user or the installation knows.
@@ -89,6 +93,8 @@ struct Conversion {
     claims: Vec<&'static str>,
     /// For a validator without a policy.
     source: Value,
+    /// What was left out.
+    notes: Vec<String>,
 }
 
 /// The error lists what is in the way.
@@ -96,16 +102,59 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     if let Some(why) = choices.sites.as_ref().and_then(|sites| sites.find_obstacle(validator.software)) {
         return Err(vec![why]);
     }
+    let mut obstacles = Vec::from_iter(key_sources::find_injection(validator));
+    let mut workload = validator.workload.clone();
+    let scripts = script_files::write_inline(validator, &mut workload["spec"]["template"]["spec"]);
+    let describe_copy = |(container, path): &(&str, &str)| {
+        format!("container {container} gets its script {path} inline: later changes of that file do not reach it")
+    };
+    let mut notes: Vec<_> = scripts.iter().map(describe_copy).collect();
+    let tmkms = match validator.software {
+        Software::CometBft => Tmkms::find(validator, cometbft::find_remote_signer(validator).is_some()),
+        Software::Lodestar => Ok(None),
+    };
+    let add_scripts = |obstacles: Vec<String>| {
+        let name = |(container, path): &(&str, &str)| {
+            format!("the command of container {container} is the script {path}: make its changes there")
+        };
+        [obstacles, scripts.iter().map(name).collect()].concat()
+    };
+    let tmkms = tmkms.map_err(|why| add_scripts([obstacles.clone(), vec![why]].concat()))?;
+    if let Some(tmkms) = &tmkms {
+        obstacles.extend(tmkms.list_obstacles(validator));
+        notes.extend(tmkms.list_notes(validator));
+        tmkms.take_out(validator, &mut workload);
+    }
+    let mut protection =
+        describe_group(&validator.with_workload(&workload), tmkms.as_ref(), keys, choices, obstacles)
+            .map_err(add_scripts)?;
+    protection.notes.extend(notes.into_iter().filter(|_| choices.sites.as_ref().is_none_or(Sites::has_members)));
+    Ok(protection)
+}
+
+/// `validator`: without its tmkms.
+fn describe_group(
+    validator: &Validator<'_>,
+    tmkms: Option<&Tmkms<'_>>,
+    keys: &Keys,
+    choices: &Choices,
+    mut obstacles: Vec<String>,
+) -> Result<Protection, Vec<String>> {
     let conversion = match validator.software {
-        Software::CometBft => cometbft::convert(validator, choices),
+        Software::CometBft => cometbft::convert(validator, choices, tmkms),
         Software::Lodestar => lodestar::convert(validator),
     };
-    let mut obstacles = Vec::from_iter(match validator.software {
+    obstacles.extend(match validator.software {
         Software::CometBft => protocol::find_obstacle(validator, keys, choices),
         Software::Lodestar => proposer_settings::find_obstacle(validator, choices),
     });
     obstacles.extend(key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices));
-    let conversion = conversion.map_err(|why| obstacles.push(why));
+    let conversion = conversion.map_err(|why| {
+        // So that one round of changes is enough.
+        let of_command = (validator.software == Software::CometBft)
+            .then(|| command::CommandLine::read(validator, &cometbft::SUBCOMMANDS).err());
+        obstacles.extend(of_command.flatten().filter(|other| *other != why).into_iter().chain([why]));
+    });
     let group = group::Group::plan(validator, keys, choices).map_err(|why| obstacles.push(why));
     let (Ok(mut conversion), Ok(group), []) = (conversion, group, &obstacles[..]) else { return Err(obstacles) };
     if choices.sites.is_some() {
@@ -116,12 +165,19 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     if validator.software == Software::Lodestar {
         objects.extend(history::describe_export(validator, &choices.image).map_err(|why| vec![why])?);
     }
+    if let Some(tmkms) = tmkms {
+        for (_, policy) in objects.iter_mut().filter(|(_, object)| object["kind"] == "NodeHealthPolicy") {
+            tmkms.extend_policy(&mut policy["spec"], validator);
+        }
+        objects.push(tmkms.describe_config_map(validator));
+    }
     for name in &group.members {
         objects.extend(
-            member::describe(&group, name, (&conversion, &repairs), &choices.image).map_err(|why| vec![why])?,
+            member::describe(&group, name, (&conversion, &repairs, tmkms), &choices.image)
+                .map_err(|why| vec![why])?,
         );
     }
-    let mut notes = vec![keys.write_note()];
+    let mut notes = [vec![keys.write_note()], conversion.notes.clone()].concat();
     if validator.software == Software::Lodestar {
         notes.extend(proposer_settings::write_note(validator));
     }

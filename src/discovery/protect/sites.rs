@@ -68,10 +68,14 @@ impl Sites {
         objects
     }
 
+    pub(super) fn has_members(&self) -> bool {
+        self.part != ARBITER
+    }
+
     /// `notes`: those about the members.
     pub(super) fn list_notes(&self, group: &Group<'_>, mut notes: Vec<String>) -> Vec<String> {
         let (namespace, name) = (group.validator.namespace, group.validator.name);
-        if self.part == ARBITER {
+        if !self.has_members() {
             let copy = |(site, member): (&String, &String)| {
                 format!(
                     "copy the token in Secret {namespace}/{} to Secret {namespace}/{name}-arbiter of site {site}: docs/failover/regions.md",

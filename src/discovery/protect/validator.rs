@@ -33,7 +33,7 @@ pub struct Keys {
     pub commented_lines: Vec<usize>,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Validator<'a> {
     pub software: Software,
     pub name: &'a str,
@@ -75,6 +75,29 @@ impl<'a> Validator<'a> {
                 "several containers of {name} could be the validator: move the others to a workload of their own"
             )),
         }
+    }
+
+    /// Another workload of its namespace, or a changed copy of its own.
+    pub(super) fn with_workload<'b>(&self, workload: &'b Value) -> Validator<'b>
+    where
+        'a: 'b,
+    {
+        let containers = items(&workload["spec"]["template"]["spec"]["containers"]);
+        let node = containers.iter().position(|container| container["name"] == self.container()["name"]);
+        Validator { workload, name: text(&workload["metadata"]["name"]), node: node.unwrap_or_default(), ..*self }
+    }
+
+    /// Whether a host, as its namespace resolves it, leads to its pod.
+    pub(super) fn has_host(&self, host: &str) -> bool {
+        let first = host.split('.').next().unwrap_or(host);
+        let service = self.get("Service", first).filter(|service| service["spec"]["selector"].is_object());
+        let pod = format!("{}-0", self.name);
+        first == pod
+            || service.map_or(first == self.name, |service| {
+                let selector = &service["spec"]["selector"];
+                selector["statefulset.kubernetes.io/pod-name"] == pod
+                    || selects(&json!({"matchLabels": selector}), &self.labels())
+            })
     }
 
     /// Asks a node of `CometBFT`.
@@ -136,7 +159,12 @@ impl<'a> Validator<'a> {
     }
 
     /// The files of a container's `ConfigMap`s that a script names, and those that these name. Settings are no scripts.
-    pub(super) fn read_called_files(&self, container: &'a Value, script: &str) -> Vec<&'a str> {
+    pub(super) fn read_called_files(&self, container: &Value, script: &str) -> Vec<&'a str> {
+        self.list_called_files(container, script).into_iter().map(|(_, content)| content).collect()
+    }
+
+    /// The same with their names.
+    pub(super) fn list_called_files(&self, container: &Value, script: &str) -> Vec<(&'a str, &'a str)> {
         let maps = mainstay_core::client::list_config_maps(container, self.pod()).0;
         let files = maps.into_iter().filter_map(|name| self.get("ConfigMap", name)?["data"].as_object()).flatten();
         let mut left: Vec<_> = files
@@ -154,16 +182,18 @@ impl<'a> Validator<'a> {
             })
             .map(text)
             .collect();
-        let mut called: Vec<&str> = Vec::new();
+        let mut called: Vec<(&str, &str)> = Vec::new();
         let names = |caller: &str, file: &str| {
             caller
                 .split(|letter: char| !letter.is_alphanumeric() && !"._-".contains(letter))
                 .any(|word| word == file)
         };
         while let Some(at) = left.iter().position(|(file, _)| {
-            renamed.contains(&file.as_str()) || called.iter().chain([&script]).any(|caller| names(caller, file))
+            renamed.contains(&file.as_str())
+                || called.iter().map(|(_, content)| content).chain([&script]).any(|caller| names(caller, file))
         }) {
-            called.push(text(left.swap_remove(at).1));
+            let (name, content) = left.swap_remove(at);
+            called.push((name, text(content)));
         }
         called
     }
@@ -180,7 +210,35 @@ impl<'a> Validator<'a> {
 
     /// The innermost mount of the node that has this path.
     pub(super) fn find_mount(&self, path: &str) -> Option<&'a Value> {
-        let mounts = items(&self.container()["volumeMounts"]).iter();
+        Self::find_mount_in(self.container(), path)
+    }
+
+    /// The volume that has a file of a container, and the entry of its `ConfigMap` or Secret.
+    fn find_entry(&self, container: &Value, path: &str, kind: &str) -> Option<(&'a Value, String)> {
+        let mount = Self::find_mount_in(container, path)?;
+        let source = self.find_volume(mount).get(kind)?;
+        let inner = path.strip_prefix(text(&mount["mountPath"]).trim_end_matches('/'))?.trim_start_matches('/');
+        let file = mount["subPath"].as_str().filter(|_| inner.is_empty()).unwrap_or(inner);
+        let renamed = items(&source["items"]).iter().find(|item| item["path"] == file);
+        let entry = renamed.map_or(file, |item| text(&item["key"]));
+        (!entry.is_empty() && !entry.contains(['*', '/', '$']) && entry != ".").then(|| (source, entry.to_owned()))
+    }
+
+    pub(super) fn find_secret_entry(&self, container: &Value, path: &str) -> Option<(&'a str, String)> {
+        let (secret, entry) = self.find_entry(container, path, "secret")?;
+        Some((secret["secretName"].as_str()?, entry))
+    }
+
+    /// The `ConfigMap` that has a file of a container, its entry, and the content.
+    pub(super) fn read_file(&self, container: &Value, path: &str) -> Option<(&'a Value, &'a str, &'a str)> {
+        let (source, entry) = self.find_entry(container, path, "configMap")?;
+        let map = self.get("ConfigMap", text(&source["name"]))?;
+        let (entry, content) = map["data"].as_object()?.get_key_value(&entry)?;
+        Some((map, entry, text(content)))
+    }
+
+    pub(super) fn find_mount_in<'c>(container: &'c Value, path: &str) -> Option<&'c Value> {
+        let mounts = items(&container["volumeMounts"]).iter();
         mounts
             .filter(|mount| std::path::Path::new(path).starts_with(text(&mount["mountPath"])))
             .max_by_key(|mount| text(&mount["mountPath"]).len())
@@ -219,7 +277,7 @@ pub(super) fn list_all_containers(pod: &Value) -> impl Iterator<Item = &Value> {
 }
 
 /// As far as it is changed. A file may have anything.
-fn has_shape_of_a_pod(pod: &Value) -> bool {
+pub(super) fn has_shape_of_a_pod(pod: &Value) -> bool {
     let is_list = |list: &Value, of_items: fn(&Value) -> bool| {
         list.is_null() || list.as_array().is_some_and(|all| all.iter().all(of_items))
     };
@@ -236,6 +294,9 @@ fn has_shape_of_a_pod(pod: &Value) -> bool {
 }
 
 fn recognise<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<Software> {
+    if validator.read_setup(container).runs_tmkms() {
+        return None;
+    }
     let mut words = list_words(container).join(" ");
     let called = validator.read_called_files(container, &words).into_iter().flat_map(split_commands);
     for command in called.map(|command| command.words.join(" ")).filter(|command| command.contains("lodestar")) {

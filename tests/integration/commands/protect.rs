@@ -5,6 +5,9 @@ use std::{env, fs};
 use mainstay_test_support::{chart::documents, repository};
 use serde_json::{Value, json};
 
+mod key_steps;
+mod tmkms;
+
 use super::runner::{Cli, Output};
 
 const POD: &str = "/spec/template/spec";
@@ -111,8 +114,8 @@ async fn every_other_way_to_the_key_is_refused() {
     let volumes =
         |kind: &str| json!([{"name": "key", "secret": {"secretName": "val-key"}}, {"name": "home", kind: {}}]);
     for (path, field, value, obstacle) in [
-        (INIT, "command", json!(["cp", "/x/priv_validator_key.json", "/home/node/config"]), "handles a key file"),
-        (INIT, "volumeMounts", json!([{"name": "key", "mountPath": "/x"}]), "which has the key"),
+        (INIT, "command", json!(["wget", "http://x/priv_validator_key.json"]), "handles a key file"),
+        (INIT, "volumeMounts", json!([{"name": "key", "mountPath": "/chain"}]), "line 1 of its command"),
         (INIT, "env", secret("val-key"), "which has the key"),
         (INIT, "env", secret("cloud"), "--other-secret cloud"),
         (INIT, "command", json!(["cometbft", "start"]), "may sign too"),
@@ -196,9 +199,10 @@ async fn copy_of_lodestar_has_no_keys_and_waits_for_the_history() {
     assert_eq!(find(&printed, "SigningIdentity")["spec"]["additionalKeys"], json!([second.to_lowercase()]));
     let job = find(&printed, "CronJob").to_string();
     assert!(job.contains("home-val-0") && !job.contains("val-key"), "{job}");
-    for flag in ["--fromMnemonic=x", "--externalSigner.url=x", "--rcConfig=x", "$(MORE)"] {
+    for flag in ["--fromMnemonic=x", "--rcConfig=x", "$(MORE)"] {
         run(flag, &first).await.assert_complains(1, "may give every copy");
     }
+    run("--externalSigner.url=x", &first).await.assert_complains(1, "needs only a standby");
     run("", &format!("{first}\n{}", &second[1..])).await.assert_complains(2, "key 2");
 }
 

@@ -110,6 +110,7 @@ those of the presets; [others](limits.md#repairs-by-role) need your consent.
             let tried = match client.tried_on {
                 Trial::RealProgram => "the real program",
                 Trial::RecordedAnswers => "recorded answers",
+                Trial::Simulation => "a signer simulated from its source, with real Lodestar",
                 Trial::Nothing => "only read from its source",
             };
             writeln!(

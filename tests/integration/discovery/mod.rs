@@ -10,6 +10,7 @@ mod described;
 mod guesses;
 mod relayers;
 mod rest;
+mod signers;
 
 use mainstay_discovery::{Inventory, Proposal, examine_without_ports, propose};
 use mainstay_test_support::discovery::{read_fleet, read_objects, summarise};
