@@ -4,6 +4,7 @@
 mod chains;
 mod geth;
 mod incidents;
+mod keyless;
 mod liveness;
 mod nodes;
 mod own_upgrade;

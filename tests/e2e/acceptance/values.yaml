@@ -8,7 +8,9 @@ jobs:
   claims: [e2e-sibling/mainstay-resync-full-nodes]
 standby:
   enabled: true
-  workloads: [e2e-hermes-standby/hermes, e2e-hermes-standby/hermes-standby]
+  # Also those that must stay: the admission policy must not be what keeps them.
+  workloads: [e2e-hermes-standby/hermes, e2e-hermes-standby/hermes-standby, e2e-keyless/client, e2e-keyless/client-standby,
+    e2e-keyless/unprotected, e2e-keyless/with-keys, e2e-keyless/to-keys]
 grow: {enabled: true, max: 1Gi}
 memory: {enabled: true, max: 1Gi}
 move: {enabled: true}

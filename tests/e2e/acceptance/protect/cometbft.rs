@@ -5,6 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use mainstay_signer::signature_log::Line;
 use mainstay_test_support::{
     chart::documents,
     cluster::{
@@ -13,7 +14,7 @@ use mainstay_test_support::{
     },
     repository,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{allow_both_machines, find_volume, migrate, provide_volumes, remove_identity, wait_for_status};
 use crate::{
@@ -26,7 +27,7 @@ use crate::{
 };
 
 /// Moves the key and the settings of `val-0` to the example's `StatefulSet`.
-fn start_example(scenario: &Scenario) {
+pub fn start_example(scenario: &Scenario, change: impl FnOnce(&mut Value)) {
     let image = get(&["-n", &scenario.namespace, "pod", "val-0"])["spec"]["containers"][0]["image"].take();
     scenario.kubectl(&["delete", "statefulset", "val", "--cascade=foreground"]);
     HUB.wait_for_blocks(3);
@@ -34,7 +35,7 @@ fn start_example(scenario: &Scenario) {
         |name: &str| format!("--from-file={}", find_volume(scenario, "val-0").join("config").join(name).display());
     scenario.kubectl(&["create", "secret", "generic", "val-key", &file("priv_validator_key.json")]);
     scenario.kubectl(&["create", "configmap", "chain", &file("genesis.json"), &file("config.toml")]);
-    provide_volumes(scenario, &["home", "mainstay-state"]);
+    provide_volumes(scenario, &["home", "mainstay-state", "mainstay-tmkms"]);
     let example =
         fs::read_to_string(repository("examples/validator-failover/validator.yaml")).expect("the example");
     let mut set =
@@ -42,6 +43,7 @@ fn start_example(scenario: &Scenario) {
     set["metadata"] = json!({"name": "single"});
     set["spec"]["template"]["spec"]["containers"][0]["env"] = json!([{"name": "GOMAXPROCS", "value": "1"}]);
     allow_both_machines(&mut set);
+    change(&mut set["spec"]["template"]["spec"]);
     scenario.apply(vec![
         set,
         scenario.preset_policy("single", "Validator", &json!({"app": "val"}), json!({"notify": ["test"]})),
@@ -49,7 +51,19 @@ fn start_example(scenario: &Scenario) {
     scenario.wait_until_healthy("single", 1);
 }
 
-fn count_missed_blocks(key: &str, since: u64) -> usize {
+pub fn read_signatures(scenario: &Scenario) -> Vec<Line> {
+    let read = |member| oracle::read(&find_volume(scenario, &format!("mainstay-state-single-{member}-0")));
+    ["a", "b"].into_iter().flat_map(read).collect()
+}
+
+#[track_caller]
+pub fn assert_nothing_was_signed_twice(scenario: &Scenario, first_block: u64) {
+    let (node, signatures) = (HUB.address(0), read_signatures(scenario));
+    assert!(!signatures.is_empty() && oracle::conflicts(&signatures).is_empty());
+    assert!((first_block..=HUB.head()).all(|height| chain::evidence(&node, height) == Some(0)));
+}
+
+pub fn count_missed_blocks(key: &str, since: u64) -> usize {
     let node = HUB.address(0);
     let read_votes = |height| {
         get_json((&node, 26657), &format!("/commit?height={height}"))["result"]["signed_header"]["commit"]
@@ -63,23 +77,20 @@ fn count_missed_blocks(key: &str, since: u64) -> usize {
 fn group_misses_at_most_ten_blocks_when_each_node_hangs_in_turn() {
     let (scenario, sink) = start("protect", 1, 0);
     let (key, first_block) = (read_key(&scenario, "val-0"), HUB.head());
-    let read_signatures = || {
-        ["a", "b"]
-            .into_iter()
-            .flat_map(|member| oracle::read(&find_volume(&scenario, &format!("mainstay-state-single-{member}-0"))))
-            .collect::<Vec<_>>()
-    };
     let send = |pod: &str, name: &str| {
         container_pid(&scenario.namespace, pod, "node").and_then(|pid| signal(pid, name)).expect("a signal");
     };
     remove_identity(&scenario);
-    start_example(&scenario);
+    start_example(&scenario, |_| ());
     wait_until_signing(&key, true);
 
     let commands = migrate(&scenario, ["", ""], || {
         let stopped_at = HUB.head() + 1;
         HUB.wait_for_blocks(6);
-        assert!(count_missed_blocks(&key, stopped_at) >= 5 && read_signatures().is_empty(), "a copy signs");
+        assert!(
+            count_missed_blocks(&key, stopped_at) >= 5 && read_signatures(&scenario).is_empty(),
+            "a copy signs"
+        );
     });
     assert!(commands <= 6, "{commands}");
     // It leaves its socket behind.
@@ -99,9 +110,7 @@ fn group_misses_at_most_ten_blocks_when_each_node_hangs_in_turn() {
         scenario.wait_for_success(pod, "restart");
         scenario.wait_until_healthy("single-members", 2);
     }
-    let (node, signatures) = (HUB.address(0), read_signatures());
-    assert!(!signatures.is_empty() && oracle::conflicts(&signatures).is_empty());
-    assert!((first_block..=HUB.head()).all(|height| chain::evidence(&node, height) == Some(0)));
+    assert_nothing_was_signed_twice(&scenario, first_block);
     assert!(missed.iter().all(|blocks| *blocks <= 10), "{missed:?}");
     finish(&scenario, &sink, &["single-a-0", "single-b-0"], 0);
 }

@@ -3,6 +3,7 @@
 
 mod cometbft;
 mod lodestar;
+mod tmkms;
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, process::Command, time::Duration};
 
