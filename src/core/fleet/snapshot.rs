@@ -355,7 +355,7 @@ pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: M
 }
 
 /// Whether the rises of an unhealthy node's head were no catching up that a restart would discard.
-fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now: Mono) -> bool {
+fn has_no_sync_to_lose(fleet: &Fleet, policy: &Policy, target: &TargetEntry, chain: &Chain, now: Mono) -> bool {
     let (health, heads) = (target.state.health(), &target.state.latest_values.heads);
     let fires = |signal| health.firing().any(|finding| finding.signal == Some(signal) && !finding.clearing);
     let was_near = || heads.was_near_the_head() == Some(true) || had_recent_block(target, chain);
@@ -367,12 +367,19 @@ fn has_no_sync_to_lose(policy: &Policy, target: &TargetEntry, chain: &Chain, now
         && health
             .firing()
             .any(|of| of.signal == Some(Signal::Head) && heads.far_behind_since() > Some(of.breach_since));
+    // A rising head is no work of a validator. A rule of its owner may watch a sidecar, such as tmkms.
+    let breaks_own_rule = || health.firing().any(|finding| matches!(finding.signal, Some(Signal::Custom(_))));
+    let signs_nothing = || {
+        fleet.is_standby(target)
+            || (fires(Signal::LastSignedAge) && breaks_own_rule())
+            || has_stopped_answering_and_signing(policy, target, now)
+    };
     match heads.progress() {
         _ if health.kind != HealthState::Unhealthy => false,
         _ if has_dropped_back => true,
 
         Progress::Stands { .. } if fires(Signal::Head) || fires(Signal::Reachable) => was_near(),
-        _ if !policy.serves_clients() && !has_stopped_answering_and_signing(policy, target, now) => false,
+        _ if !policy.serves_clients() && !signs_nothing() => false,
         Progress::Loses { .. } if fires(Signal::Reachable) => true,
         _ => !lags && was_near(),
     }
@@ -416,7 +423,7 @@ fn target_facts(
         Some(pace)
     } else if fleet.fails_only_to_answer(entry, target, now) {
         Some(Pace::Signs)
-    } else if !syncing && has_no_sync_to_lose(policy, target, chain, now) {
+    } else if !syncing && has_no_sync_to_lose(fleet, policy, target, chain, now) {
         Some(Pace::InStep)
     } else if let Progress::Loses { since } = values.heads.trend() {
         Some(Pace::FallsBehind(since))

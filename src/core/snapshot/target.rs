@@ -217,7 +217,7 @@ pub enum Pace {
     FallsBehind(Mono),
     /// It answers, and is stuck at a block that was slow for the whole network.
     HeavyBlock,
-    /// It keeps up with the chain and serves clients, or did keep up until it hung as a validator. So a rise of its head is
+    /// It keeps up with the chain and serves clients or signs nothing, or did keep up until it hung as a validator. So a rise of its head is
     /// no sync that a restart would discard.
     InStep,
     /// Its answers are late or missing, and other nodes see that it signs.

@@ -1,6 +1,9 @@
 //! A group never stands beside a fit standby, and its standby wakes no person for what Mainstay repairs.
 
-use mainstay_demo::{signer::conflict, virtual_time::SINK};
+use mainstay_demo::{
+    signer::conflict,
+    virtual_time::{Interference, SINK},
+};
 use mainstay_test_support::fleet::NAMESPACE;
 use serde_json::{Value, json};
 use tokio::time::sleep;
@@ -94,6 +97,34 @@ async fn hung_standby_is_restarted_without_a_page() {
     scenario.hang(STANDBY);
     scenario.wait_until_restarted(STANDBY).await;
     scenario.assert_alerts(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn member_that_follows_the_chain_and_signs_nothing_is_restarted_for_a_failed_sidecar() {
+    for failing in [&[STANDBY][..], &[FIRST, STANDBY]] {
+        let scenario = start(json!({}), json!({})).await;
+        // The height of a fixed block stands in for the gauge of a sidecar.
+        let sidecar = json!({"name": "sidecar", "httpJson": {"port": "rpc", "path": "/commit?height=7"},
+            "signals": [{"signal": "custom/ready", "pointer": "/result/signed_header/header/height"}]});
+        let fields = json!({"telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}, sidecar],
+            "rules": [{"name": "sidecar", "signal": "custom/ready", "below": 7, "for": "10s"}]});
+        scenario.edit_policy("signer", &fields).await;
+        sleep(MINUTE).await;
+        let hosts: Vec<_> = failing.iter().map(|pod| scenario.pod(pod)["status"]["podIP"].clone()).collect();
+        scenario.operators[0].intercept(move |request| {
+            let fails = hosts.contains(&json!(request.uri().host())) && request.uri().query() == Some("height=7");
+            fails.then_some(Interference::Redirect { from: "height=7", to: "height=6" })
+        });
+        if failing.contains(&FIRST) {
+            sleep(10 * MINUTE).await;
+            assert!(!scenario.steps(FIRST).contains(&"restart".into()), "it still signs: {}", scenario.describe());
+            scenario.fleet.cluster.machines.withhold_signatures("a");
+        }
+        let (pod, since) = (scenario.pod(failing[0])["metadata"]["uid"].clone(), scenario.elapsed());
+        let is_replaced = || scenario.fleet.list("pods").iter().all(|other| other["metadata"]["uid"] != pod);
+        scenario.wait_until("the restart", is_replaced).await;
+        assert!(scenario.elapsed() < since + 6 * MINUTE, "{}", scenario.describe());
+    }
 }
 
 #[tokio::test(start_paused = true)]
