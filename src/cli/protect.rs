@@ -35,7 +35,7 @@ const KINDS: [(&str, &str, &str); 12] = [
     ("SigningIdentity", OWN, "signingidentities"),
 ];
 
-const EDIT_A_COPY: &str = "The validator can stay as it is: make the changes in a copy of its manifests, and pass that and its Network with -f. \
+const EDIT_A_COPY: &str = "Unless a reason says otherwise, the validator can stay as it is: make the changes in a copy of its manifests, and pass that and its Network with -f. \
     The members need any ConfigMap or Secret that you add.\n";
 
 #[derive(Debug, clap::Args)]

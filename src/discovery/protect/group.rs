@@ -117,7 +117,14 @@ impl<'a> Group<'a> {
     pub fn plan(validator: &'a Validator<'a>, keys: &'a Keys, choices: &Choices) -> Result<Self, String> {
         let network = find_network(validator, keys, choices.network.as_deref())?;
         let (key, additional_keys) = keys.public.split_first().ok_or("it has no key")?;
-        let identity = mainstay_signing::identity_name(text(&network["spec"]["chainId"]), key);
+        let chain = text(&network["spec"]["chainId"]);
+        if chain.starts_with(crate::membership::UNKNOWN_CHAIN) {
+            return Err(format!(
+                "Network {} has no real chain id, so the signer would refuse every vote: write that of the genesis into its chainId",
+                text(&network["metadata"]["name"])
+            ));
+        }
+        let identity = mainstay_signing::identity_name(chain, key);
         let members = ('a'..='z')
             .take(choices.sites.as_ref().map_or(choices.members.into(), |sites| sites.names.len()))
             .map(String::from)

@@ -12,17 +12,20 @@ pub(super) fn name(validator: &Validator<'_>) -> String {
     format!("{}-history", validator.name)
 }
 
+/// The job reads the claim of the real validator, so a change in a copy is not enough.
+pub(super) fn find_obstacle(validator: &Validator<'_>) -> Option<String> {
+    let mut line = lodestar::read_command(validator).ok()?;
+    let database = ["--validatorsDbDir", "--dataDir"].into_iter().find_map(|flag| line.take(flag).pop());
+    let is_kept =
+        database.and_then(|path| validator.find_mount(&path)).is_some_and(|mount| validator.is_claim(mount));
+    (!is_kept).then(|| "its slashing protection may end with its pod: give the running validator, and not only a copy, a --dataDir on a PersistentVolumeClaim, without variables".into())
+}
+
 pub(super) fn describe_export(
     validator: &Validator<'_>,
     image: &str,
 ) -> Result<Vec<(&'static str, Value)>, String> {
     let (name, mut line) = (name(validator), lodestar::read_command(validator)?);
-    let database = ["--validatorsDbDir", "--dataDir"].into_iter().find_map(|flag| line.clone().take(flag).pop());
-    if !database.and_then(|path| validator.find_mount(&path)).is_some_and(|mount| validator.is_claim(mount)) {
-        return Err(
-            "its slashing protection may end with its pod: write a --dataDir on a PersistentVolumeClaim, without variables".into(),
-        );
-    }
     let is_needed = |flag: &String| {
         ["network", "datadir", "validatorsdbdir", "beaconnodes", "server", "params", "preset"]
             .iter()

@@ -1,5 +1,7 @@
 //! Every way by which a key could reach a copy of the pod. What is not known to be empty or harmless is in the way.
 
+use std::collections::BTreeSet;
+
 use mainstay_core::client::{items, list_config_maps, text};
 use mainstay_resources::RESYNC_ORDERS;
 use serde_json::Value;
@@ -61,7 +63,7 @@ pub(super) fn list_obstacles(
                     );
                     obstacles.extend((!refused.contains(&&container["name"])).then_some(why));
                 } else if !choices.other_secrets.iter().any(|known| known == secret) {
-                    obstacles.push(format!("container {name} has Secret {secret}, which is not read: if it has no validator key, no mnemonic or backup that yields one, and gives access to none, say so with --other-secret {secret}"));
+                    obstacles.push(format!("the pod has Secret {secret}, and protect reads no Secret: if it has no validator key, no mnemonic or backup that yields one, and gives access to none, say so with --other-secret {secret}"));
                 }
             }
         }
@@ -70,8 +72,26 @@ pub(super) fn list_obstacles(
         obstacles
             .push("with hostNetwork or hostPID, a signer could reach the former validator: leave them out".into());
     }
-    obstacles.dedup();
+    let mut named = BTreeSet::new();
+    obstacles.retain(|why| named.insert(why.clone()));
     obstacles
+}
+
+/// Notes about the other workloads that have a Secret with the key.
+pub(super) fn list_other_users(validator: &Validator<'_>, key_secrets: &[String]) -> Vec<String> {
+    let workloads = ["StatefulSet", "Deployment"].into_iter().flat_map(|kind| validator.list(kind));
+    let others = workloads
+        .map(|workload| validator.with_workload(workload))
+        .filter(|other| other.name != validator.name && !other.labels().contains_key(super::member::SIGNER));
+    let notes = others.filter_map(|other| {
+        let mut secrets = list_all_containers(other.pod()).flat_map(|container| list_secrets(&other, container));
+        let secret = secrets.find(|secret| key_secrets.iter().any(|known| known == secret))?;
+        Some(format!(
+            "{} also has Secret {secret} with the key: it must not sign with it beside the group",
+            other.name
+        ))
+    });
+    notes.collect()
 }
 
 pub(super) fn find_injection(validator: &Validator<'_>) -> Option<String> {
@@ -136,12 +156,15 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             || (content.contains("kdf") && content.contains("cipher"))
     };
     // Mainstay makes that of the orders with the first one.
-    for map in mounted.into_iter().chain(with_variables).filter(|map| *map != RESYNC_ORDERS) {
-        let Some(object) = validator.get("ConfigMap", map) else {
-            return Some(format!(
-                "ConfigMap {map} of container {name} was not found, and may have the key: create it, or add it to the files"
-            ));
-        };
+    let maps: Vec<_> = mounted.into_iter().chain(with_variables).filter(|map| *map != RESYNC_ORDERS).collect();
+    let missing: Vec<_> = maps.iter().copied().filter(|map| validator.get("ConfigMap", map).is_none()).collect();
+    if !missing.is_empty() {
+        return Some(format!(
+            "a ConfigMap that was not found may have the key: create {}, or add that to the files",
+            missing.join(" and ")
+        ));
+    }
+    for (map, object) in maps.into_iter().filter_map(|map| Some((map, validator.get("ConfigMap", map)?))) {
         for (file, content) in
             ["data", "binaryData"].into_iter().filter_map(|field| object[field].as_object()).flatten()
         {

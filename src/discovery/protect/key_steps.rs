@@ -245,6 +245,8 @@ pub(super) fn find_obstacle(
     let files = validator.list_called_files(container, &format!("{script}\n{hook}"));
     let files = files
         .into_iter()
+        // The command may be a copy of the file, with dollar signs doubled.
+        .filter(|(_, content)| content.replace('$', "") != script.replace('$', ""))
         .filter_map(|(name, content)| describe(content, Verdict::Goes, &format!("the file {name}")));
     let places: Vec<_> =
         own.into_iter().chain(describe(&hook, Verdict::Goes, "its postStart hook")).chain(files).collect();

@@ -26,10 +26,11 @@ const DATABASE: &str = "/mainstay/client";
 const KEYMANAGER_PORT: &str = "5062";
 
 pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, String> {
-    let (line, container) = (CommandLine::read(validator, &["validator"])?, validator.container());
+    let container = validator.container();
     if validator.read_setup(container).settings.find_enabled(&["distributed"]).is_some() {
         return Err("with --distributed it has shares of keys, and failover has not been checked with those: its cluster signs without it, so keep it under a Validator policy".into());
     }
+    let line = CommandLine::read(validator, &["validator"])?;
     if line.list_flags().any(|(_, name)| name.starts_with("externalsigner")) {
         return Err("with --externalSigner its keys are elsewhere, and it needs only a standby: see docs/failover/ethereum.md#clients-without-keys".into());
     }

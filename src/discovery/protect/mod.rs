@@ -115,7 +115,7 @@ pub fn protect(validator: &Validator<'_>, keys: &Keys, choices: &Choices) -> Res
     };
     let add_scripts = |obstacles: Vec<String>| {
         let name = |(container, path): &(&str, &str)| {
-            format!("the command of container {container} is the script {path}: make its changes there")
+            format!("container {container} runs the script {path}: any change to its command belongs there")
         };
         [obstacles, scripts.iter().map(name).collect()].concat()
     };
@@ -148,6 +148,8 @@ fn describe_group(
         Software::CometBft => protocol::find_obstacle(validator, keys, choices),
         Software::Lodestar => proposer_settings::find_obstacle(validator, choices),
     });
+    obstacles
+        .extend((validator.software == Software::Lodestar).then(|| history::find_obstacle(validator)).flatten());
     obstacles.extend(key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices));
     let conversion = conversion.map_err(|why| {
         // So that one round of changes is enough.
@@ -187,6 +189,7 @@ fn describe_group(
     }
     let policies = group::find_policy(validator).zip(find("NodeHealthPolicy"));
     notes.extend(policies.and_then(|(former, policy)| differences::compare_policies(former, &policy["spec"])));
+    notes.extend(key_sources::list_other_users(validator, &conversion.key_secrets));
     notes.extend(group.list_notes());
     notes.extend(repairs.notes);
     Ok(match &choices.sites {

@@ -37,7 +37,7 @@ impl Repairs {
         let about_data = match (find_data(validator, node), archive) {
             _ if has_own => format!("the members keep your {PREPARE_CONTAINER}, and are resynced only as the former policy says"),
             (_, Some(setting)) => format!("damaged data are only paged, because by {setting} it is an archive: see docs/repairs.md#in-place"),
-            (None, _) => "damaged data are only paged, because no --home on a claim shows where they are: see docs/repairs.md#in-place".into(),
+            (None, _) => "damaged data are only paged, because the node has no flag --home that shows their place on a claim: see docs/repairs.md#in-place".into(),
             (Some((mount, data)), None) => {
                 repairs.volume = Some(mount["name"].clone());
                 repairs.init_container = describe_init_container(validator, node, (mount, &data), &choices.image);

@@ -33,14 +33,19 @@ fn mounts(container: &Value, volume: &Value) -> bool {
     items(&container["volumeMounts"]).iter().any(|mount| mount["name"] == *volume)
 }
 
+/// Teams build their own images, such as `tmkms-softsign`.
+pub(super) fn runs_tmkms<'a>(owner: &Validator<'a>, container: &'a Value) -> bool {
+    text(&container["image"]).rsplit('/').next().is_some_and(|name| name.starts_with("tmkms"))
+        || owner.read_setup(container).runs_tmkms()
+}
+
 impl<'a> Tmkms<'a> {
     /// `has_remote_signer`: whether the settings of the node show one. A file on its volume may have it too.
     pub fn find(validator: &Validator<'a>, has_remote_signer: bool) -> Result<Option<Self>, String> {
         let workloads = ["StatefulSet", "Deployment"].into_iter().flat_map(|kind| validator.list(kind));
         let all = workloads.filter_map(|workload| {
             let owner = Some(validator.with_workload(workload)).filter(|owner| has_shape_of_a_pod(owner.pod()))?;
-            let container =
-                list_running(owner.pod()).find(|container| owner.read_setup(container).runs_tmkms())?;
+            let container = list_running(owner.pod()).find(|container| runs_tmkms(&owner, container))?;
             let is_member = owner.labels().contains_key(super::member::SIGNER);
             (!is_member).then(|| (Config::read(&owner, container), owner, container))
         });
@@ -77,7 +82,7 @@ impl<'a> Tmkms<'a> {
                     && owner.find_volume(mount)["configMap"].is_null()
             };
             init["restartPolicy"].is_null()
-                && (owner.read_setup(init).runs_tmkms() || items(&init["volumeMounts"]).iter().any(is_its_own))
+                && (runs_tmkms(&owner, init) || items(&init["volumeMounts"]).iter().any(is_its_own))
         };
         let helpers = items(&owner.pod()["initContainers"]).iter().filter(is_helper).collect();
         let config = config.map_err(|why| format!("the tmkms of {}: {why}", owner.name))?;

@@ -294,7 +294,7 @@ pub(super) fn has_shape_of_a_pod(pod: &Value) -> bool {
 }
 
 fn recognise<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<Software> {
-    if validator.read_setup(container).runs_tmkms() {
+    if super::tmkms::runs_tmkms(validator, container) {
         return None;
     }
     let mut words = list_words(container).join(" ");

@@ -431,3 +431,19 @@ async fn lodestar_in_a_script_file_is_refused_for_that_script() {
     objects[3].pointer_mut(NODE).unwrap()["args"] = json!(["sh", "-c", "/settings/run.sh"]);
     protect_keys(&objects, &"a".repeat(96), "").await.assert_complains(1, "/settings/run.sh is a script");
 }
+
+#[tokio::test]
+async fn network_whose_chain_is_unknown_is_refused() {
+    let mut objects = change_example(&[]);
+    objects[0]["spec"]["chainId"] = json!("unknown-demo-val");
+    protect(&objects, "").await.assert_complains(1, "has no real chain id");
+}
+
+#[tokio::test]
+async fn other_workload_with_the_key_is_named() {
+    let mut objects = change_example(&[]);
+    let mut other = objects[3].clone();
+    other["metadata"]["name"] = json!("monitor");
+    objects.push(other);
+    protect(&objects, "").await.assert_complains(0, "monitor also has Secret val-key");
+}

@@ -90,3 +90,14 @@ async fn tmkms_that_a_member_could_not_run_safely_is_refused() {
     objects[3].pointer_mut(NODE).unwrap()["envFrom"] = json!([{"secretRef": {"name": "val-key"}}]);
     protect(&objects, "--other-secret val-key").await.assert_complains(1, "which has the key");
 }
+
+#[tokio::test]
+async fn tmkms_in_an_image_of_its_own_is_not_taken_for_a_missing_key_file() {
+    let mut objects = with_tmkms(CONFIG, false);
+    objects[3].pointer_mut(NODE).unwrap()["args"] = json!(["node"]);
+    *objects[4].pointer_mut(NODE).unwrap() = json!({"name": "kms", "image": "example/tmkms-softsign-with-keygen:1",
+        "env": [{"name": "VALIDATOR_LISTEN_ADDRESS", "value": "tcp://val:26658"}]});
+    let printed = protect(&objects, "").await;
+    printed.assert_complains(1, "the tmkms of kms: its configuration file is not known");
+    assert!(!printed.stderr.contains("--key-secret"), "{printed:?}");
+}
