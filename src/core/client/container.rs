@@ -23,6 +23,7 @@ pub struct ContainerSetup {
     pub unread: Option<String>,
     /// The name of a volume that seems to hold the keys of a validator.
     pub(super) key_volume: Option<String>,
+    pub(super) has_short_file_option: bool,
 }
 
 /// Returns the `data` of a `ConfigMap` by its name.
@@ -124,6 +125,7 @@ impl ContainerSetup {
             image: [slug(path.next().unwrap_or_default()), repository],
             unread: find_unread_variables(container, &variables, config_map)
                 .or_else(|| find_unread_file(container, &settings, &mounts, config_map)),
+            has_short_file_option: super::key_place::has_short_file_option(&[command, arguments].concat()),
             key_volume: mounts.iter().find(|mount| mount.holds_keys()).map(|mount| mount.name.to_owned()),
             settings,
         }

@@ -1,6 +1,6 @@
 //! Where the keys of an Ethereum validator client are. Two copies of it are harmless only if neither has a key of its own.
 
-use super::{ContainerSetup, Names, collect_names};
+use super::{ContainerSetup, Names, Setting, collect_names};
 
 static KEY_STORES: Names = Names::new(|| collect_names(|client| &client.key_store_settings));
 
@@ -36,19 +36,40 @@ impl KeyPlace {
     }
 }
 
+/// Whether its command line may name a file of settings as Teku takes it: `-c FILE` or `@FILE`.
+pub(super) fn has_short_file_option(words: &[&str]) -> bool {
+    let is_shell = words.first().is_some_and(|program| program.ends_with("sh"));
+    let own = words.iter().skip(is_shell.into()).skip_while(|word| is_shell && word.starts_with('-'));
+    own.flat_map(|word| word.split_whitespace()).any(|word| word.starts_with("-c") || word.starts_with('@'))
+}
+
 impl ContainerSetup {
     /// `None` if nothing shows that it signs.
     fn find_key_place(&self) -> Option<KeyPlace> {
         let signing = self.find_signing()?;
-        let is_set = |names: &[String]| names.iter().any(|name| self.settings.find_enabled(&[name]).is_some());
-        let own = self.settings.find_enabled(&KEY_STORES).map(super::Setting::describe);
+        // With an empty URL a client falls back to its wallet.
+        let is_set = |names: &[String]| {
+            names.iter().any(|name| {
+                let names = [name.as_str()];
+                let mut all = self.settings.find_all(&names).peekable();
+                all.peek().is_some()
+                    && all.all(|of| of.is_enabled() && (!name.ends_with("url") || of.value.contains("://")))
+            })
+        };
+        // Clients take several spellings, and variables with a prefix.
+        let is_key_store = |setting: &&Setting| {
+            let name = setting.name.replace('-', "");
+            setting.is_enabled() && KEY_STORES.iter().any(|known| name.ends_with(&known.replace('-', "")))
+        };
+        let own = self.settings.all.iter().find(is_key_store).map(Setting::describe);
         if let Some(evidence) = own.or_else(|| Some(format!("the volume {}", self.key_volume.as_ref()?))) {
             return Some(KeyPlace::InPod(evidence.into()));
         }
         let remote = self.list_clients().find_map(|client| {
             let place = is_set(&client.dirk_settings).then_some(KeyPlace::Dirk);
             let place = place.or(is_set(&client.web3signer_settings).then_some(KeyPlace::Web3Signer))?;
-            let unread = self.unread.as_deref().filter(|_| !client.uses_only_its_signer);
+            let file = self.has_short_file_option.then_some("the file that -c or @ names");
+            let unread = self.unread.as_deref().or(file).filter(|_| !client.uses_only_its_signer);
             Some(unread.map_or(place, |unread| KeyPlace::Unread(unread.into())))
         });
         let is_signer = self.list_clients().any(|client| client.kind == Some(super::Software::Web3Signer));
@@ -82,6 +103,13 @@ mod tests {
             ("chainsafe/lodestar", &format!("{FETCH} --importKeystores=/keys"), false),
             ("chainsafe/lodestar", &format!("{FETCH} --keymanager"), false),
             ("chainsafe/lodestar", &format!("{FETCH} --rcConfig=/a.yaml"), false),
+            ("chainsafe/lodestar", &format!("{FETCH} --import-keystores=/keys"), false),
+            ("chainsafe/lodestar", &format!("LODESTAR_IMPORT_KEYSTORES=/keys lodestar {FETCH}"), false),
+            ("consensys/teku", "vc --validators-external-signer-url=http://s:9000 --validators-keys=/a:/b", false),
+            ("consensys/teku", "vc --validators-external-signer-url=http://s:9000 -c /settings", false),
+            ("consensys/teku", "vc --validators-external-signer-url=http://s:9000 @/flags", false),
+            ("offchainlabs/prysm-validator", "--validators-external-signer-url= --wallet-dir=/w", false),
+            ("offchainlabs/prysm-validator", "--validators-external-signer-url=$(URL)", false),
             ("example/wrapper", FETCH, false),
             ("consensys/teku", "vc --validators-external-signer-url=http://signer:9000", true),
             ("consensys/teku", "vc --validators-external-signer-url=http://s:9000 --validator-keys=/a:/b", false),

@@ -123,6 +123,8 @@ pub(super) fn convert(
     line.set("--consensus.double_sign_check_height", "0");
 
     let (mut pod, port) = (validator.pod().clone(), find_rpc_port(validator));
+    // The node could read the key through /proc.
+    super::member::remove_fields(&mut pod, &["shareProcessNamespace"]);
     let socket = json!({"name": "mainstay-socket", "mountPath": "/mainstay/socket"});
     let has_key = |volume: &Value| key_secrets.iter().any(|name| volume["secret"]["secretName"] == *name);
     let node = &mut pod["containers"][validator.node];

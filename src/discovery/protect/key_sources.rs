@@ -59,7 +59,7 @@ pub(super) fn list_obstacles(
             for secret in list_secrets(validator, container) {
                 if conversion.key_secrets.iter().any(|known| known == secret) {
                     let why = format!(
-                        "container {name} has Secret {secret}, which has the key, and only the signer may have that: remove it from that container, and move what it needs of it to another Secret"
+                        "container {name} has Secret {secret}, which has the key or gives access to it, and only the signer may have that: remove it from that container, and move what it needs of it to another Secret"
                     );
                     obstacles.extend((!refused.contains(&&container["name"])).then_some(why));
                 } else if !choices.other_secrets.iter().any(|known| known == secret) {

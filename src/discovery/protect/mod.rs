@@ -151,6 +151,8 @@ fn describe_group(
     obstacles
         .extend((validator.software == Software::Lodestar).then(|| history::find_obstacle(validator)).flatten());
     obstacles.extend(key_sources::list_obstacles(validator, conversion.as_ref().ok(), choices));
+    let network = group::find_network(validator, keys, choices.network.as_deref()).ok();
+    obstacles.extend(tmkms.zip(network).and_then(|(tmkms, network)| tmkms.check_chain(network)));
     let conversion = conversion.map_err(|why| {
         // So that one round of changes is enough.
         let of_command = (validator.software == Software::CometBft)

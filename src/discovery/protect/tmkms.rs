@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use self::config::{Config, SOCKET, STATE_FOLDER};
 use super::{
     Validator, append,
-    command::list_words,
+    command::{find_inline_script, list_words},
     group::find_policy,
     key_sources::{find_injection, list_secrets},
     retain,
@@ -109,6 +109,37 @@ impl<'a> Tmkms<'a> {
             || text(&volume["hostPath"]["path"]).starts_with("/dev")
     }
 
+    /// Nothing but its configuration may say what it dials, because only that is changed.
+    fn check_start(&self, validator: &Validator<'_>) -> Option<String> {
+        let words = list_words(self.container);
+        let scripts = self.owner.read_called_files(self.container, &words.join(" "));
+        let program = items(&self.container["command"]).first().and_then(|word| text(word).rsplit('/').next());
+        let is_plain = program.is_none_or(|name| ["tmkms", "tini", "dumb-init"].contains(&name));
+        if !is_plain && find_inline_script(&words).is_none() && scripts.is_empty() {
+            return Some(
+                "a script of its image starts it, and may change what it dials: use command: [tmkms]".into(),
+            );
+        }
+        let values = items(&self.container["env"]).iter().map(|variable| text(&variable["value"]));
+        let names_the_node = |text: &str| {
+            self.config.find_socket().is_some_and(|socket| text.contains(socket))
+                || text.split_whitespace().flat_map(list_hosts).any(|host| validator.has_host(host))
+        };
+        values.chain(words).chain(scripts).any(names_the_node).then(|| {
+            "its command or a variable names the node, which a member's tmkms must not reach or wait for: remove that".into()
+        })
+    }
+
+    pub fn check_chain(&self, network: &Value) -> Option<String> {
+        let (own, chain) = (self.config.find_chain()?, text(&network["spec"]["chainId"]));
+        (own != chain).then(|| {
+            format!(
+                "the tmkms of {} signs for chain {own}, and the Network is of {chain}: correct one",
+                self.owner.name
+            )
+        })
+    }
+
     pub fn list_obstacles(&self, validator: &Validator<'_>) -> Vec<String> {
         let (owner, mut obstacles) = (&self.owner, self.config.list_obstacles());
         obstacles.extend(find_injection(owner).filter(|_| !self.is_sidecar_of(validator)));
@@ -116,16 +147,20 @@ impl<'a> Tmkms<'a> {
             || items(&self.container["volumeMounts"])
                 .iter()
                 .any(|mount| owner.find_volume(mount)["csi"].is_object());
-        for (path, is_key) in self.config.list_provider_files() {
+        for path in self.config.list_provider_files() {
             let mount = Validator::find_mount_in(self.container, path);
             let is_written = has_secret
                 && (list_words(self.container).concat().contains(path)
                     || mount.is_none_or(|mount| self.helpers.iter().any(|helper| mounts(helper, &mount["name"]))));
-            if is_key && mount.is_some_and(|mount| owner.find_volume(mount)["configMap"].is_object()) {
-                obstacles.push(format!("its key {path} is in a ConfigMap: move that to a Secret"));
+            if mount.is_some_and(|mount| owner.find_volume(mount)["configMap"].is_object()) {
+                obstacles.push(format!("its key or password {path} is in a ConfigMap: move that to a Secret"));
             } else if !is_written && !mount.is_some_and(|mount| self.is_same_everywhere(mount)) {
                 obstacles.push(format!("a member would lack {path}, which comes from no Secret: put that file into one, and mount it there"));
             }
+        }
+        obstacles.extend(self.check_start(validator));
+        if self.config.has_local_connector() && !self.is_sidecar_of(validator) {
+            obstacles.push("it dials a connector in its own pod, which a member would lack: give the connector a Service, or add it to the validator's pod".into());
         }
         let prepares_the_node = |helper: &&&Value| {
             let shared = items(&helper["volumeMounts"]).iter().filter(|mount| !self.is_same_everywhere(mount));
@@ -189,7 +224,9 @@ impl<'a> Tmkms<'a> {
             if std::ptr::eq(former, self.container) {
                 let state = json!({"name": STATE_CLAIM, "mountPath": STATE_FOLDER});
                 append(&mut container["volumeMounts"], [Self::describe_socket().1, state]);
-                super::member::remove_fields(&mut container, &["restartPolicy", "ports"]);
+                // The signer pings it, and its probes may look at its former connection.
+                let fields = ["restartPolicy", "ports", "livenessProbe", "readinessProbe", "startupProbe"];
+                super::member::remove_fields(&mut container, &fields);
                 container["name"] = json!("tmkms");
                 append(&mut pod["containers"], [container]);
             } else {

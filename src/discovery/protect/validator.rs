@@ -89,7 +89,13 @@ impl<'a> Validator<'a> {
 
     /// Whether a host, as its namespace resolves it, leads to its pod.
     pub(super) fn has_host(&self, host: &str) -> bool {
-        let first = host.split('.').next().unwrap_or(host);
+        let parts: Vec<_> = host.split('.').take_while(|part| *part != "svc").collect();
+        let first = match parts[..] {
+            [first] => first,
+            [first, .., last] if last == self.namespace => first,
+            [pod, service] if !host.contains(".svc") && self.workload["spec"]["serviceName"] == service => pod,
+            _ => return false,
+        };
         let service = self.get("Service", first).filter(|service| service["spec"]["selector"].is_object());
         let pod = format!("{}-0", self.name);
         first == pod

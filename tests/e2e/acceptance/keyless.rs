@@ -16,7 +16,7 @@ const EPOCH_SECONDS: i64 = 8 * SLOT_SECONDS;
 
 fn find_pod(scenario: &Scenario, workload: &str) -> Value {
     wait_for(&format!("a pod of {workload}"), || {
-        let pod = get(&["-n", &scenario.namespace, "pods", "-l", &format!("name={workload}")])["items"][0].take();
+        let pod = get(&["-n", &scenario.namespace, "pods", "-l", &format!("name={workload}")])["items"][0].clone();
         pod["status"]["podIP"].is_string().then_some(pod)
     })
 }

@@ -16,4 +16,4 @@ signingFolders: [slashprotection]
 prunedValues: {data-storage-mode: [minimal, prune]}
 # No killIsSafe: a kill leaves the locks of its key stores, which block the next start (KeystoreLocker.java).
 web3signerSettings: [validators-external-signer-url]
-keyStoreSettings: [validator-keys, validator-api-enabled]
+keyStoreSettings: [validator-keys, validators-keys, validator-api-enabled]

@@ -64,16 +64,33 @@ impl<'a> Config<'a> {
             .flat_map(crate::pairs::list_hosts)
     }
 
-    /// The files of its providers, each with whether it is a key.
-    pub fn list_provider_files(&self) -> Vec<(&str, bool)> {
+    /// The path of the socket that it dials now.
+    pub fn find_socket(&self) -> Option<&str> {
+        self.list_tables("validator").find_map(|table| table.get("addr")?.as_str()?.strip_prefix("unix://"))
+    }
+
+    pub fn find_chain(&self) -> Option<&str> {
+        self.list_tables("chain").find_map(|table| table.get("id")?.as_str())
+    }
+
+    fn list_providers(&self) -> impl Iterator<Item = &Table> {
         let providers =
             self.document.get("providers").and_then(Item::as_table_like).into_iter().flat_map(|all| all.iter());
-        let tables = providers.filter_map(|(_, tables)| tables.as_array_of_tables()).flatten();
-        let files = tables.flat_map(|table| {
-            let password = table.get("auth").and_then(|auth| auth.get("password_file"));
-            [(table.get("path"), true), (password, false)]
-        });
-        files.filter_map(|(path, is_key)| Some((path?.as_str()?, is_key))).collect()
+        providers.filter_map(|(_, tables)| tables.as_array_of_tables()).flatten()
+    }
+
+    /// Those with a key or a password.
+    pub fn list_provider_files(&self) -> impl Iterator<Item = &str> {
+        let files = self
+            .list_providers()
+            .flat_map(|table| [table.get("path"), table.get("auth").and_then(|auth| auth.get("password_file"))]);
+        files.filter_map(|path| path?.as_str())
+    }
+
+    /// Whether it reaches its HSM through another container of its pod.
+    pub fn has_local_connector(&self) -> bool {
+        let addresses = self.list_providers().filter_map(|table| table.get("adapter")?.get("addr")?.as_str());
+        addresses.flat_map(crate::pairs::list_hosts).any(|host| ["127.0.0.1", "localhost", "::1"].contains(&host))
     }
 
     pub fn list_obstacles(&self) -> Vec<String> {
@@ -84,7 +101,13 @@ impl<'a> Config<'a> {
                 "{entry} of ConfigMap {map} has several [[{name}]], and a member's tmkms signs for one node: keep only this validator's, and let no other node use its key"
             )
         };
-        several.map(explain).collect()
+        let has_password = |table: &Table| {
+            table.contains_key("api_key") || table.get("auth").is_some_and(|auth| auth.get("password").is_some())
+        };
+        let password = self.list_providers().any(has_password).then(|| {
+            format!("{entry} of ConfigMap {map} has the password of its HSM, which only tmkms may have: use a password_file from a Secret")
+        });
+        several.map(explain).chain(password).collect()
     }
 
     /// The fields of a copy of its `ConfigMap`.

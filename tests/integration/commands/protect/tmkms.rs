@@ -75,6 +75,12 @@ async fn tmkms_that_a_member_could_not_run_safely_is_refused() {
         (format!("{CONFIG}[[chain]]\nid = \"other\""), "several [[chain]]"),
         (CONFIG.replace("/secret/consensus", "/home/node/consensus"), "comes from no Secret"),
         (CONFIG.replace("/secret/consensus", "/config/consensus"), "is in a ConfigMap"),
+        (CONFIG.replace("demo-1", "other-1"), "signs for chain other-1"),
+        (format!("{CONFIG}[[providers.yubihsm]]\nauth = {{ password = \"hunter2\" }}"), "the password of its HSM"),
+        (
+            format!("{CONFIG}[[providers.yubihsm]]\nauth = {{ password_file = \"/config/p\" }}"),
+            "is in a ConfigMap",
+        ),
         (format!("{CONFIG}password = hunter2"), "line 10 of its /config/tmkms.toml is not TOML"),
     ] {
         for is_sidecar in [true, false] {
@@ -83,9 +89,21 @@ async fn tmkms_that_a_member_could_not_run_safely_is_refused() {
             assert!(!printed.stderr.contains("hunter2"));
         }
     }
-    protect(&with_tmkms(&CONFIG.replace("//val:", "//other:"), false), "")
-        .await
-        .assert_complains(1, "no tmkms of this namespace dials it");
+    for host in ["//other:", "//val.other:", "//val.other.svc.cluster.local:"] {
+        protect(&with_tmkms(&CONFIG.replace("//val:", host), false), "")
+            .await
+            .assert_complains(1, "no tmkms of this namespace dials it");
+    }
+    let connector = format!("{CONFIG}[[providers.yubihsm]]\nadapter = {{ addr = \"tcp://127.0.0.1:12345\" }}");
+    protect(&with_tmkms(&connector, false), "").await.assert_complains(1, "a connector in its own pod");
+    for (field, value, obstacle) in [
+        ("command", json!(["/entrypoint.sh"]), "a script of its image"),
+        ("env", json!([{"name": "ADDRESS", "value": "tcp://val:26659"}]), "names the node"),
+    ] {
+        let mut objects = with_tmkms(CONFIG, false);
+        objects[4].pointer_mut(NODE).unwrap()[field] = value;
+        protect(&objects, "").await.assert_complains(1, obstacle);
+    }
     let mut objects = with_tmkms(CONFIG, false);
     objects[3].pointer_mut(NODE).unwrap()["envFrom"] = json!([{"secretRef": {"name": "val-key"}}]);
     protect(&objects, "--other-secret val-key").await.assert_complains(1, "which has the key");
@@ -100,4 +118,14 @@ async fn tmkms_in_an_image_of_its_own_is_not_taken_for_a_missing_key_file() {
     let printed = protect(&objects, "").await;
     printed.assert_complains(1, "the tmkms of kms: its configuration file is not known");
     assert!(!printed.stderr.contains("--key-secret"), "{printed:?}");
+}
+
+#[tokio::test]
+async fn node_of_a_member_sees_no_process_that_has_the_key() {
+    for mut objects in [with_tmkms(CONFIG, true), change_example(&[])] {
+        objects[3].pointer_mut(POD).unwrap()["shareProcessNamespace"] = json!(true);
+        let printed = protect(&objects, "").await;
+        assert!(find(&printed, "StatefulSet").pointer(POD).unwrap()["shareProcessNamespace"].is_null());
+        printed.assert_complains(0, "shareProcessNamespace");
+    }
 }
