@@ -354,10 +354,12 @@ impl Signatures {
             .then(|| key.behind_at.plus((back_for + 1).next_multiple_of(latency(block_time))))
     }
 
-    /// For a validator whose only firing rule is about its signatures: whether it has had the time to sign again.
+    /// For a validator whose only firing rule, beside custom ones, is about its signatures: whether it has had the time to sign again.
     pub fn pace(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Pace> {
         let key = self.keys.get(&*slot_of(&target.pod))?;
-        let mut firing = target.state.health().firing().peekable();
+        // A rule of its owner may watch a sidecar, such as tmkms.
+        let firing = target.state.health().firing();
+        let mut firing = firing.filter(|finding| !matches!(finding.signal, Some(Signal::Custom(_)))).peekable();
         firing.peek()?;
         if !firing.all(|finding| finding.signal == Some(Signal::LastSignedAge)) {
             return None;

@@ -367,13 +367,7 @@ fn has_no_sync_to_lose(fleet: &Fleet, policy: &Policy, target: &TargetEntry, cha
         && health
             .firing()
             .any(|of| of.signal == Some(Signal::Head) && heads.far_behind_since() > Some(of.breach_since));
-    // A rising head is no work of a validator. A rule of its owner may watch a sidecar, such as tmkms.
-    let breaks_own_rule = || health.firing().any(|finding| matches!(finding.signal, Some(Signal::Custom(_))));
-    let signs_nothing = || {
-        fleet.is_standby(target)
-            || (fires(Signal::LastSignedAge) && breaks_own_rule())
-            || has_stopped_answering_and_signing(policy, target, now)
-    };
+    let signs_nothing = || fleet.is_standby(target) || has_stopped_answering_and_signing(policy, target, now);
     match heads.progress() {
         _ if health.kind != HealthState::Unhealthy => false,
         _ if has_dropped_back => true,

@@ -29,10 +29,15 @@ impl Fleet {
             else {
                 continue;
             };
-            match target.state.health().kind {
-                HealthState::Unhealthy => return Err(format!("policy {} finds it unhealthy", key.name)),
+            // All members share the misses of their key, and only a member that signs can end them.
+            let health = target.state.health();
+            let is_only_the_key = health.firing().map(|finding| finding.signal == Some(Signal::MissedRatio)).min();
+            match health.kind {
+                HealthState::Unhealthy if is_only_the_key != Some(true) => {
+                    return Err(format!("policy {} finds it unhealthy", key.name));
+                }
                 HealthState::Unknown => continue,
-                HealthState::Healthy | HealthState::Suspect => {}
+                HealthState::Healthy | HealthState::Suspect | HealthState::Unhealthy => {}
             }
             if sync(&target.state.latest_values, entry.policy.limits.evidence_max_age, now).0 {
                 return Err("it is catching up".into());
@@ -73,5 +78,36 @@ impl Fleet {
     pub fn watching(&self, uid: &str) -> Vec<Key> {
         let all = self.policies.iter().filter(|(_, entry)| entry.targets.contains_key(uid));
         all.map(|(key, _)| key.clone()).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_resources::Family;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        fleet::testing,
+        signal::{Poll, Value},
+    };
+
+    #[test]
+    fn member_may_sign_for_a_key_that_is_close_to_jail_but_not_for_a_tombstoned_one() {
+        for (signal, may_sign) in [(Signal::MissedRatio, true), (Signal::Tombstoned, false)] {
+            let (mut fleet, pod, now) = (Fleet::default(), testing::pod("n", "a", "x"), Mono(1_000));
+            let mut policy = testing::policy("members", Family::CometBFT, &json!({"role": "Validator"}));
+            policy.id.namespace = "n".into();
+            let target = TargetKey { policy: Key::of(&policy), uid: "a".into() };
+            let network = testing::network("net", "CometBFT", &["n"]);
+            fleet.sync(vec![network], vec![policy], std::slice::from_ref(&pod), now, now);
+            for at in (1..10).map(|poll| now.plus(5_000 * poll)) {
+                let values = [Signal::Reachable, signal].map(|signal| (signal, Ok(Value::Whole(1)))).to_vec();
+                fleet.file(&target, "rpc", &Poll { asked_at: at, observed_at: at, values, ..Poll::default() }, at);
+            }
+            assert_eq!(fleet.policies[&target.policy].targets["a"].state.health().kind, HealthState::Unhealthy);
+            let fitness = fleet.standby(&pod, &Standby::default(), now.plus(45_000));
+            assert_eq!(fitness.is_ok(), may_sign, "{fitness:?}");
+        }
     }
 }

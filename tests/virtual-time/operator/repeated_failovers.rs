@@ -121,7 +121,7 @@ async fn member_that_follows_the_chain_and_signs_nothing_is_restarted_for_a_fail
             scenario.fleet.cluster.machines.withhold_signatures("a");
         }
         let (pod, since) = (scenario.pod(failing[0])["metadata"]["uid"].clone(), scenario.elapsed());
-        let is_replaced = || scenario.fleet.list("pods").iter().all(|other| other["metadata"]["uid"] != pod);
+        let is_replaced = || scenario.fleet.pods().iter().all(|other| other["metadata"]["uid"] != pod);
         scenario.wait_until("the restart", is_replaced).await;
         assert!(scenario.elapsed() < since + 6 * MINUTE, "{}", scenario.describe());
     }
