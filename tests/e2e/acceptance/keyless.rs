@@ -105,7 +105,7 @@ fn only_the_client_without_keys_behind_a_protected_signer_leaves_a_lost_machine(
     let own = format!("{remote} --importKeystores /data/none");
     let staying = [
         ("unprotected", "open", [&*open, &*open], "the slashing protection of open-0 is off"),
-        ("with-keys", "signer", [&format!("{remote} --interopIndexes 0"), &remote], "keys of its own"),
+        ("with-keys", "signer", [&own, &remote], "keys of its own"),
         ("to-keys", "signer", [&remote, &own], "to-keys-standby could get the keys slashed"),
     ];
     let client = describe_client(&scenario, "client", "signer", [&remote, &remote]);

@@ -9,7 +9,7 @@ use mainstay_test_support::cluster::{
 use serde_json::{Value, json};
 
 use super::{
-    cometbft::{assert_nothing_was_signed_twice, count_missed_blocks, start_example},
+    cometbft::{assert_nothing_was_signed_twice, count_missed_blocks, read_signatures, start_example},
     find_volume, migrate, remove_identity, type_command, wait_for_status,
 };
 use crate::{
@@ -115,7 +115,9 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
         HUB.wait_for_blocks(5);
         wait_until_signing(&key, true);
         let missed = count_missed_blocks(&key, since);
-        eprintln!("{what}: {missed} missed blocks");
+        let signed = read_signatures(&scenario);
+        let unsigned = (since..HUB.head()).filter(|height| signed.iter().all(|line| line.height != *height));
+        eprintln!("{what}: {missed} missed blocks; no signature at {:?}", unsigned.collect::<Vec<_>>());
         missed
     };
     let switch = |next: &str| {
@@ -123,7 +125,7 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
         count_misses("an ordered switch", next, &mut || drop(type_command(&command).expect("an order")))
     };
     let find = |pod: &str, container: &str| container_pid(namespace, pod, container).expect("a process");
-    assert_eq!(switch("b"), 0);
+    let mut switches = vec![switch("b")];
     for (pod, container, next) in [("single-b-0", "tmkms", "a"), ("single-a-0", "node", "b")] {
         let hang = &mut || signal(find(pod, container), "STOP").expect("a signal");
         assert!(count_misses(&format!("a hung {container}"), next, hang) <= 10);
@@ -132,7 +134,7 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
 
     let is_b = get(&["-n", namespace, "pod", "single-b-0"])["spec"]["nodeName"] == "node2";
     let (pod, next) = if is_b { ("single-b-0", "a") } else { ("single-a-0", "b") };
-    assert!(is_b || switch("a") == 0);
+    switches.extend((!is_b).then(|| switch("a")));
     let mut machine = Vec::new();
     count_misses("a frozen machine", next, &mut || {
         let processes = ["signer", "tmkms", "node"].map(|container| find(pod, container));
@@ -141,6 +143,7 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
     drop(machine);
     HUB.wait_for_blocks(15);
     assert_nothing_was_signed_twice(&scenario, first_block);
+    assert_eq!(switches.iter().sum::<usize>(), 0, "missed at ordered switches: {switches:?}");
     assert_eq!(scenario.forbidden(), Vec::<String>::new());
     check_healthy_chain(&sink);
 }
