@@ -9,9 +9,11 @@ use std::process::ExitCode;
 
 use connections::Connections;
 use futures::{StreamExt as _, stream};
+use mainstay_core::signal::text::line;
 use mainstay_discovery::{
-    Inventory, Options, Proposal, Reference, Workload, examine, examine_without_ports, propose,
+    Inventory, Options, Proposal, Proxies, Reference, Workload, examine, examine_without_ports, propose,
 };
+use serde_json::json;
 
 use super::{
     api_server,
@@ -56,6 +58,9 @@ pub struct Args {
     /// Print your Services instead, changed so that failing pods leave them, for `kubectl replace`. It waits up to a minute until Mainstay has labelled their pods
     #[arg(long, conflicts_with_all = ["files", "filename", "reference", "include_existing", "direct"])]
     services: bool,
+    /// Print a proxy for each workload that is re-routed instead. It repeats failed reads, and closes connections to a pod that has left
+    #[arg(long, conflicts_with_all = ["services", "reference", "include_existing"])]
+    proxy: bool,
     /// What to print: manifests with a comment on each guess, or a List of the same
     #[arg(long, short, value_parser = output::accept(&[Output::Yaml, Output::Json]), default_value = "yaml")]
     output: Output,
@@ -88,6 +93,9 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     } else {
         discover_in_files(args, options, &paths)?
     };
+    if args.proxy {
+        return print_proxies(&proposal.proxies, args.output);
+    }
     print(&if args.output == Output::Json {
         args.output.format(&proposal.to_list())?
     } else {
@@ -100,6 +108,22 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         );
     }
     Ok(ExitCode::from(u8::from(!proposal.has_findings())))
+}
+
+fn print_proxies(proxies: &Proxies, output: Output) -> Result<ExitCode, CliError> {
+    let items: Vec<_> = proxies.objects.iter().map(|(_, object)| object).collect();
+    print(&if output == Output::Json {
+        output.format(&json!({"apiVersion": "v1", "kind": "List", "items": items}))?
+    } else {
+        proxies.format_yaml()
+    })?;
+    for note in &proxies.notes {
+        warn(&line(note));
+    }
+    if items.is_empty() && proxies.notes.is_empty() {
+        warn("found no workload with two or more full nodes: check the namespace, and its replicas");
+    }
+    Ok(ExitCode::from(u8::from(items.is_empty())))
 }
 
 fn select<'a>(inventory: &'a Inventory, args: &Args) -> Vec<&'a Workload> {

@@ -99,7 +99,9 @@ impl Inventory {
         for pod in &pods {
             add_pod(&mut workloads, pod);
         }
-        inventory.workloads = workloads.into_values().collect();
+        // A proxy answers like a node.
+        inventory.workloads =
+            workloads.into_values().filter(|of| !of.labels.contains_key(mainstay_resources::PROXY_OF)).collect();
         inventory.workloads.sort_by(|a, b| (&a.namespace, &a.name).cmp(&(&b.namespace, &b.name)));
         inventory.index_labels();
         inventory.add_config_maps(Vec::new());

@@ -20,6 +20,7 @@ mod policy;
 mod ports;
 mod proposal;
 pub mod protect;
+mod proxy;
 mod references;
 mod rehearsal;
 mod relayer;
@@ -35,6 +36,7 @@ pub use examine::{Examined, examine, examine_without_ports};
 pub use inventory::{Inventory, Pod, Workload};
 use mainstay_core::client::{has_words, items, slug, text};
 pub use proposal::{Options, Proposal, propose};
+pub use proxy::Proxies;
 pub use references::Reference;
 pub use services::ServiceChanges;
 

@@ -16,6 +16,7 @@ use super::{
     membership::{Chain, UNKNOWN_CHAIN, settle_chains},
     pairs::{describe_missing_partner, find_pairs, is_client_of_many},
     policy::{MOST_PARTNERS, write_needs, write_policy},
+    proxy::Proxies,
     references::{Reference, assign_references, count_observers, suggest_reference},
     rehearsal::predict_protection,
     relayer,
@@ -41,6 +42,7 @@ pub struct Proposal {
     pub(crate) left_out: Vec<(String, Vec<String>)>,
     /// What concerns no single workload.
     pub(crate) notes: Vec<String>,
+    pub proxies: Proxies,
 }
 
 #[derive(Debug)]
@@ -112,7 +114,8 @@ pub fn propose(
         .collect();
     let mut references: BTreeMap<_, _> =
         printed.into_iter().zip(assign_references(&options.references, &printed_names)?).collect();
-    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new() };
+    let proxies = Proxies::describe(inventory, &components, &names, &selectors);
+    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new(), proxies };
     let mut objects = BTreeMap::new();
     for (chain, namespaces) in &used {
         let (network, own) = (&networks[*chain], references.remove(chain).unwrap_or_default());

@@ -55,6 +55,15 @@ pub(crate) fn format_document(about: &str, object: &Value) -> String {
     comment.into_iter().chain(format_block(object, 0)).map(|line| line + "\n").collect()
 }
 
+/// Whether a literal block keeps this text as it is.
+fn is_plain_file(text: &str) -> bool {
+    text.starts_with(|first: char| first.is_ascii_graphic())
+        && text.ends_with('\n')
+        && !text.ends_with("\n\n")
+        && !text.contains(" \n")
+        && text.bytes().all(|byte| byte.is_ascii_graphic() || b" \n".contains(&byte))
+}
+
 /// The lines of a list or an object. What fits into one is in flow style.
 fn format_block(value: &Value, indent: usize) -> Vec<String> {
     const WIDTH: usize = 120;
@@ -64,11 +73,18 @@ fn format_block(value: &Value, indent: usize) -> Vec<String> {
         let has_parts = value.get(0).is_some() || value.as_object().is_some_and(|fields| !fields.is_empty());
         (!has_parts || indent + written.len() <= WIDTH).then(|| vec![written])
     };
+    let inline_or_literal = |start: &str, value: &Value| {
+        let file = value.as_str().filter(|text| is_plain_file(text));
+        let lines = file.map(|text| text.lines().map(|line| format!("  {line}").trim_end().to_owned()));
+        lines
+            .map(|lines| [format!("{start} |")].into_iter().chain(lines).collect())
+            .or_else(|| inline(start, value))
+    };
     let mut fields: Vec<_> = value.as_object().into_iter().flatten().collect();
     fields.sort_by_key(|(name, _)| (FIRST.iter().position(|first| first == name).unwrap_or(FIRST.len()), *name));
     let of_fields = fields.into_iter().flat_map(|(name, field)| {
         let (start, inner) = (format_value(&json!(name)) + ":", if field.is_array() { "" } else { "  " });
-        inline(&start, field).unwrap_or_else(|| {
+        inline_or_literal(&start, field).unwrap_or_else(|| {
             [start]
                 .into_iter()
                 .chain(format_block(field, indent + inner.len()).into_iter().map(|line| format!("{inner}{line}")))

@@ -102,6 +102,10 @@ pub const INCIDENT: &str = "mainstay.dev/incident";
 /// that pods may use instead: a pod is in rotation only while it is `True`, so it fails closed.
 pub const IN_ROTATION: &str = "mainstay.dev/in-rotation";
 
+/// Label of a proxy's pods, with the name of a policy of their namespace. It states that the proxy closes its connections to
+/// a pod that has left the rotation.
+pub const PROXY_OF: &str = "mainstay.dev/proxy-of";
+
 /// Label by which a Service selects the active signer, where a remote signer has the key: `"true"` only on the pod of that
 /// member.
 pub const SIGNING: &str = "mainstay.dev/signing";

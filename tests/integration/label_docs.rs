@@ -53,6 +53,12 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "instead of the label: the pod is ready only while the condition is `True`",
             ],
             [
+                "proxy-of",
+                "label of a pod",
+                "you, or `discover --proxy`",
+                "the name of a policy: this proxy closes its connections to a pod of that policy that has left the rotation",
+            ],
+            [
                 "signer",
                 "label of a pod",
                 "you",

@@ -25,7 +25,7 @@ const STATES: &[State] = &[
     State {
         file: "fleet/mod.rs",
         name: "Fleet",
-        derived: "excluded selecting standbys group_members memory granted",
+        derived: "excluded selecting standbys proxied group_members memory granted",
         parts: "networks policies",
         lost: &[
             ("urgent_policies", ONLY_TIMING),

@@ -40,6 +40,7 @@ pub struct PolicyOutages<'a> {
     pub groups: &'a [Arc<FailoverGroup>],
     /// Whether a configured sink gets its alerts.
     pub has_sink: bool,
+    pub has_proxy: bool,
     pub service_obstacle: Option<&'a ServiceObstacle>,
     pub eviction_obstacle: Option<&'a mainstay_core::limitations::EvictionObstacle>,
     pub now: Now,
@@ -285,7 +286,10 @@ impl<'a> PolicyOutages<'a> {
                         Some(ServiceObstacle::KeepsThePod(service)) => format!(
                             "Service {service} does not follow re-routing, and sends requests to every ready pod. "
                         ),
-                        _ => format!("{gets} no requests. "),
+                        _ if self.has_proxy => {
+                            format!("{gets} no requests through the proxy, and no new connections. ")
+                        }
+                        _ => format!("{gets} no new connections, but open ones stay. "),
                     },
                     _ => String::new(),
                 };

@@ -1,10 +1,10 @@
-//! Which pods get the label for re-routing from Mainstay, because their template cannot have it.
+//! Which pods get the label for re-routing from Mainstay, because their template cannot have it, and which proxies follow it.
 
 use std::{borrow::Cow, sync::Arc};
 
-use mainstay_resources::IN_ROTATION;
+use mainstay_resources::{IN_ROTATION, PROXY_OF};
 
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, TargetEntry, replacements::is_needed_before_it_has_caught_up};
 use crate::{pod::PodView, policy::Key};
 
 impl Fleet {
@@ -28,6 +28,19 @@ impl Fleet {
         })
     }
 
+    /// Whether a proxy closes its connections to a pod of this policy that has left.
+    pub fn has_proxy(&self, policy: &Key) -> bool {
+        self.proxied.contains(policy)
+    }
+
+    pub(super) fn note_proxies(&mut self, pods: &[Arc<PodView>]) {
+        let policies = pods.iter().filter_map(|pod| {
+            let name = pod.labels.get(PROXY_OF).filter(|_| pod.ready)?;
+            Some(Key { namespace: pod.namespace.clone(), name: name.clone() })
+        });
+        self.proxied = policies.collect();
+    }
+
     /// They are remembered because all pods of a workload may be replaced at once.
     pub(super) fn note_labelled_workloads(&mut self) {
         self.labelled_workloads.retain(|key, _| self.policies.get(key).is_some_and(adds_label));
@@ -47,7 +60,7 @@ impl Fleet {
                 .zip(name_workload(&target.pod))
                 .is_some_and(|(names, name)| names.contains(&*name))
         };
-        needs_label(target) && (entry.policy.mode.acts() || has_begun())
+        needs_label(entry, target) && (entry.policy.mode.acts() || has_begun())
     }
 }
 
@@ -59,11 +72,13 @@ fn adds_label(entry: &PolicyEntry) -> bool {
     entry.policy.escalation.reroute.is_some_and(|step| step.add_label)
 }
 
-/// A new pod gets it at once, as from a template. A failing one waits: some operators reset the labels of their pods,
+/// A new pod gets it at once, as from a template, unless it [has to catch up](Fleet::has_to_catch_up). A failing one waits: some operators reset the labels of their pods,
 /// which must not return it to its Service.
-fn needs_label(target: &TargetEntry) -> bool {
+fn needs_label(entry: &PolicyEntry, target: &TargetEntry) -> bool {
     let pod = &target.pod;
     let takes_part = pod.labels.contains_key(IN_ROTATION) || pod.gate.is_some();
     let is_left_alone = pod.ignored || pod.terminating || pod.finished;
-    !takes_part && !is_left_alone && target.state.health().grounds().next().is_none()
+    !takes_part
+        && !is_left_alone
+        && (target.state.health().grounds().next().is_none() || is_needed_before_it_has_caught_up(entry, target))
 }

@@ -71,6 +71,7 @@ mod recorded_polls;
 mod recurrence;
 mod refusals;
 mod releases;
+mod replacements;
 mod replica_records;
 mod replicas;
 mod results;
@@ -147,6 +148,8 @@ pub struct Fleet {
     urgent_policies: BTreeSet<Key>,
     /// By namespace and pod.
     standbys: BTreeSet<Key>,
+    /// The policies that have a ready proxy.
+    proxied: BTreeSet<Key>,
     group_members: BTreeSet<Key>,
     /// By policy with `addLabel`: the workloads of which a pod has had the label.
     labelled_workloads: BTreeMap<Key, BTreeSet<String>>,

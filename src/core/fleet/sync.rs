@@ -46,6 +46,7 @@ impl Fleet {
         }
         self.note_pairs();
         self.note_labelled_workloads();
+        self.note_proxies(pods);
         self.note_followers();
         self.forget_changes(now);
         changed.into_iter().map(|key| (key.clone(), self.list_probes(&key))).collect()

@@ -48,7 +48,7 @@ pub fn list_protection(
         let first =
             if step == Step::Page && policy.mode.acts() { blocked.or(missing) } else { missing.or(blocked) };
         let (happens, change) = first.or_else(|| limiting().next()).unwrap_or((true, String::new()));
-        Protection { step: step.name().to_owned(), happens, change }
+        Protection { step: step.name().to_owned(), happens, change, has_proxy: false }
     };
     [Step::Restart].into_iter().chain(of_role).chain([Step::Page]).map(describe).collect()
 }

@@ -12,6 +12,8 @@ use crate::cluster::{self, Outcome, watch::Key};
 
 /// Its name in metrics.
 const LABEL: &str = "label";
+/// How often a pod that catches up is looked at (milliseconds).
+pub(super) const CATCHES_UP: u64 = 250;
 
 /// Queues the pods that need the label. It follows each sync, which also repeats a write that failed.
 pub(super) fn wake(ctx: &Context) {
@@ -28,6 +30,9 @@ pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let is_excluded = pod.labels.contains_key(IN_ROTATION) || pod.ignored || ctx.installation.is_protected(&pod);
     if !ctx.leads() || is_excluded || !ctx.fleet().is_to_label(&pod.uid) {
         return None;
+    }
+    if ctx.fleet().has_to_catch_up(&pod.uid, ctx.clock.mono()) {
+        return Some(CATCHES_UP);
     }
     let outcome = cluster::add_label(&ctx.clients.actuator, &pod).await;
     report::effect(&ctx.metrics, LABEL, outcome.label());

@@ -1,4 +1,5 @@
-//! Opens the readiness gate of new pods as soon as they are seen: until then they are not ready.
+//! Opens the readiness gate of new pods as soon as they are seen, or have caught up after a failure: until then they are
+//! not ready.
 //!
 //! This is not an escalation step and no guard applies: it disrupts nothing, and a pause, the emergency stop or an old
 //! schema must not keep a new pod from serving.
@@ -8,10 +9,10 @@ use std::{
     sync::{Arc, MutexGuard, PoisonError},
 };
 
-use mainstay_core::pod::PodView;
+use mainstay_core::pod::{PodView, Switch};
 use mainstay_resources::reported::{EventAction, EventReason};
 
-use super::{context::Context, report};
+use super::{context::Context, labelling::CATCHES_UP, report};
 use crate::cluster::{self, Outcome, event::Note, observe::object_ref, watch::Key};
 
 /// Its label in metrics.
@@ -20,6 +21,8 @@ const OPEN: &str = "open";
 const MOVED: u64 = 100;
 const UNKNOWN: u64 = 1_000;
 const REFUSED: u64 = 60_000;
+/// For how long a new pod waits for its policy to see it (milliseconds).
+const SEEN_WITHIN: u64 = 3_000;
 
 /// Queues those of these pods whose gate is not open yet.
 pub(super) fn wake(ctx: &Context, keys: impl IntoIterator<Item = Key>) {
@@ -58,6 +61,11 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
         return None;
     }
     let (actuator, now) = (&ctx.clients.actuator, ctx.now().server);
+    let is_unjudged =
+        pod.created.is_some_and(|at| now.since(at) < SEEN_WITHIN) && ctx.fleet().is_about_to_watch(&pod);
+    if pod.switch() == Switch::Gate && (is_unjudged || ctx.fleet().has_to_catch_up(&pod.uid, ctx.clock.mono())) {
+        return Some(CATCHES_UP);
+    }
     let opened =
         cluster::open_gate(actuator, &key.namespace, &key.name, now, &|pod| ctx.installation.is_protected(pod))
             .await;

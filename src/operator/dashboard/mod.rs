@@ -16,7 +16,8 @@ mod views;
 pub use facts::{
     Details, Filter, FoundTargets, LiveNetwork, Look, Lookup, Mark, Matter, NetworkRow, Overview, Partner,
     Partners, Period, PolicyDetails, ProtectedPolicies, RelayerValues, SignalValue, Source, State, Subject,
-    TargetRow, Threshold, UpgradeDetails, UpgradeOutlook, describe_steps, describe_waits, infer_health,
+    TargetRow, Threshold, UpgradeDetails, UpgradeOutlook, describe_connections, describe_steps, describe_waits,
+    infer_health,
 };
 pub use server::{router, serve};
 pub use text::{format_account, text_lines};

@@ -9,8 +9,8 @@ use mainstay_core::signal::text::line;
 use mainstay_resources::reported::ConditionType;
 
 use super::facts::{
-    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_steps, describe_waits,
-    format, names,
+    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_connections,
+    describe_steps, describe_waits, format, names,
 };
 
 /// The width of the headings of an account.
@@ -112,7 +112,11 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
         for (row, names) in policies.chunks(4).enumerate() {
             say(None, &format!("{} {}", if row == 0 { "If a pod fails in" } else { "or in" }, names.join(", ")));
         }
-        for sentence in describe_steps(&steps).into_iter().chain(describe_waits(&waits, None)) {
+        for sentence in describe_steps(&steps)
+            .into_iter()
+            .chain(describe_connections(&steps))
+            .chain(describe_waits(&waits, None))
+        {
             say(None, &format!("  {sentence}"));
         }
     }

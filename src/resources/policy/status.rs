@@ -78,6 +78,9 @@ pub struct Protection {
     /// The one change that would let it happen, or happen for the other pods and faults too.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub change: String,
+    /// For `reroute`: whether a pod with the label `mainstay.dev/proxy-of` is ready, which closes open connections.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_proxy: bool,
 }
 
 /// The time for which some pods may fail in one way before they are restarted.

@@ -17,8 +17,12 @@ use tempfile::TempDir;
 use super::readme::PODS;
 
 const START: &str = "exec geth --datadir=/data --nodiscover --nat=none --cache=16 --syncmode=full --port=30303 --http --http.addr=0.0.0.0 \
-                     --http.port=8545 --http.vhosts=* --authrpc.addr=0.0.0.0 --authrpc.port=8551 --metrics \
+                     --http.port=8545 --http.vhosts=* --http.api=eth,net,web3,debug --ws --ws.addr=0.0.0.0 --ws.port=8545 \
+                     --authrpc.addr=0.0.0.0 --authrpc.port=8551 --metrics \
                      --metrics.addr=0.0.0.0 --metrics.port=6060";
+
+/// A pod gets no blocks while its folder has this file.
+pub const STALLED: &str = "stalled";
 
 /// The chain has a block every two seconds until this is dropped. It has a folder for each pod.
 pub struct Geth(Arc<TempDir>);
@@ -56,7 +60,7 @@ impl Geth {
                 while alive.strong_count() > 0 {
                     if ordinal == 0 {
                         build_block(&own);
-                    } else {
+                    } else if !own.join(STALLED).exists() {
                         while import_next_block(&own, &builder).is_some() {}
                     }
                     thread::sleep(Duration::from_millis(if ordinal == 0 { 2_000 } else { 500 }));

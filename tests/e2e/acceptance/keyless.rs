@@ -62,10 +62,10 @@ fn describe_client(scenario: &Scenario, name: &str, signer: &str, keys: [&str; 2
     ]
 }
 
-/// Returns the address of its beacon node, which has the keys 4 to 7.
+/// Returns the address of its beacon node, which has the keys 5 to 7.
 fn start_chain(scenario: &Scenario, genesis: i64) -> String {
     let args = format!(
-        "dev --genesisTime {genesis} --discv5=false --rest.address 0.0.0.0 --rest.port {API} --startValidators 4..7 --beaconNodes http://127.0.0.1:{API}"
+        "dev --genesisTime {genesis} --discv5=false --rest.address 0.0.0.0 --rest.port {API} --startValidators 5..7 --beaconNodes http://127.0.0.1:{API}"
     );
     scenario.apply(vec![stateful_set("beacon", "beacon", API, &args)]);
     let (beacon, namespace) = (find_address(scenario, "beacon"), &scenario.namespace);
@@ -105,7 +105,7 @@ fn only_the_client_without_keys_behind_a_protected_signer_leaves_a_lost_machine(
     let own = format!("{remote} --importKeystores /data/none");
     let staying = [
         ("unprotected", "open", [&*open, &*open], "the slashing protection of open-0 is off"),
-        ("with-keys", "signer", [&own, &remote], "keys of its own"),
+        ("with-keys", "signer", [&format!("{remote} --interopIndexes 4..4"), &remote], "keys of its own"),
         ("to-keys", "signer", [&remote, &own], "to-keys-standby could get the keys slashed"),
     ];
     let client = describe_client(&scenario, "client", "signer", [&remote, &remote]);

@@ -10,6 +10,7 @@ mod nodes;
 mod own_upgrade;
 mod programs;
 mod protect;
+mod proxy;
 mod readme;
 mod relapses;
 mod relayers;

@@ -10,7 +10,7 @@ const LATER: &str = "it can wait for working hours: ";
 const EXPECTED: [(&str, [&str; 3]); 10] = [
     ("machine-lost", ["nodes-1 is down", "machine lost: its Kubernetes node", LATER]),
     ("disk-fills-without-grow", ["1 of 2 pods", "disk full", LATER]),
-    ("gaia-store-version-missing", ["It gets no requests", "damaged data", LATER]),
+    ("gaia-store-version-missing", ["It gets no new connections", "damaged data", LATER]),
     ("memory-kills-without-the-step", ["nodes-1 is down", "out of memory", LATER]),
     ("botanix-unannounced-release", ["does not agree with the chain", "2 of 2 others have", NOW]),
     ("hung-all", ["nodes-0, nodes-1 and nodes-2 do not answer", "hung process", NOW]),

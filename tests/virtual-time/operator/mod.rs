@@ -32,6 +32,7 @@ mod quotes;
 mod recurring_faults;
 mod relayers;
 mod repeated_failovers;
+mod replacements;
 mod rerouting_times;
 mod restarts;
 mod selectors;

@@ -2862,6 +2862,9 @@ spec:
                     happens:
                       description: Whether it would, for some pods and faults at least.
                       type: boolean
+                    hasProxy:
+                      description: 'For `reroute`: whether a pod with the label `mainstay.dev/proxy-of` is ready, which closes open connections.'
+                      type: boolean
                     step:
                       description: '`restart`, `reroute`, `failover`, `standby` or `page`.'
                       type: string

@@ -88,6 +88,7 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
         outlook: Some(&outlook),
         open_step: None,
     };
+    let has_proxy = ctx.fleet().has_proxy(&Key::of(&policy));
     let (groups, known, journal) = (list_groups(ctx), ctx.known.outages(), ctx.stores.remediations.list());
     let (_, outages) = known.get(&Key::of(&policy))?;
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(&policy));
@@ -97,6 +98,7 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
         outages,
         groups: &groups,
         has_sink: true,
+        has_proxy,
         service_obstacle: service_obstacle.as_ref(),
         eviction_obstacle: eviction_obstacle.as_ref(),
         now: ctx.now(),

@@ -6,6 +6,7 @@ use mainstay_core::{
     limitations::{Cluster, limitations, list_protection},
     plan::{DecisionContext, Hours, steps::Right},
     policy::Key,
+    policy::Step,
     signal::Now,
     snapshot::PolicySnapshot,
 };
@@ -66,5 +67,9 @@ pub(super) async fn condition(
         reason: found.first().map_or(ConditionReason::None, |first| first.reason),
         message: listed(found.iter().map(|of| format!("{}: {}", of.field, of.message))).unwrap_or_default(),
     };
-    (condition, list_protection(policy, &found, Some(&cluster), has_group))
+    let mut protection = list_protection(policy, &found, Some(&cluster), has_group);
+    if let Some(reroute) = protection.iter_mut().find(|of| of.step == Step::Reroute.name()) {
+        reroute.has_proxy = ctx.fleet().has_proxy(&key);
+    }
+    (condition, protection)
 }

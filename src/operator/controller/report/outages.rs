@@ -160,6 +160,7 @@ pub(super) fn review(
     history: &mut PolicyHistory,
     now: Now,
 ) -> Reviewed {
+    let has_proxy = ctx.fleet().has_proxy(&Key::of(&snapshot.policy));
     let mut all = ctx.known.outages();
     let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
     let mut missing = Outages::default();
@@ -184,6 +185,7 @@ pub(super) fn review(
             outages,
             groups: &groups,
             has_sink,
+            has_proxy,
             service_obstacle: service_obstacle.as_ref(),
             eviction_obstacle: eviction_obstacle.as_ref(),
             now,

@@ -18,5 +18,5 @@ pub use mainstay_analysis::format;
 pub use matters::{Look, Matter, Subject, infer_health, list_of_policy};
 pub use networks::{NetworkRow, count_looks, row as describe_network};
 pub use overview::Overview;
-pub use protection::{ProtectedPolicies, describe_steps, describe_waits};
+pub use protection::{ProtectedPolicies, describe_connections, describe_steps, describe_waits};
 pub use state::{LiveNetwork, RelayerValues, Source, State, names};

@@ -60,6 +60,17 @@ pub fn describe_waits(waits: &[RestartWait], pod: Option<&str>) -> Vec<String> {
     waits.iter().filter(applies).map(describe).collect()
 }
 
+/// What becomes of the open connections of a pod that is re-routed.
+pub fn describe_connections(steps: &[Protection]) -> Option<String> {
+    let reroute = steps.iter().find(|of| of.step == mainstay_core::policy::Step::Reroute.name() && of.happens)?;
+    let sentence = if reroute.has_proxy {
+        "its proxy closes open connections; those that bypass the proxy stay"
+    } else {
+        "open connections stay with it: `mainstay discover --proxy` prints a proxy that closes them"
+    };
+    Some(sentence.to_owned())
+}
+
 /// One sentence for each change, and one for what needs none.
 pub fn describe_steps(steps: &[Protection]) -> Vec<String> {
     let mut by_change = BTreeMap::<&str, Vec<String>>::new();

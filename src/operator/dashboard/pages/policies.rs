@@ -40,7 +40,7 @@ pub(super) fn draw_escalation(policy: &PolicySummary) -> Markup {
             @let is_blocked = policy.protection.iter().any(|known| known.step == step.name() && !known.happens);
             li { span.pill.none { @if is_blocked { s { (step.spec().words.to_do) } } @else { (step.spec().words.to_do) } } }
         } } }
-        @for sentence in crate::dashboard::describe_steps(&policy.protection) { p.soft { (prose(&sentence)) } }
+        @for sentence in crate::dashboard::describe_steps(&policy.protection).into_iter().chain(crate::dashboard::describe_connections(&policy.protection)) { p.soft { (prose(&sentence)) } }
     }
 }
 
