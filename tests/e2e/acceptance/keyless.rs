@@ -146,7 +146,7 @@ fn only_the_client_without_keys_behind_a_protected_signer_leaves_a_lost_machine(
     scenario.wait_for_success("client", "standby");
 
     for (name, _, _, reason) in staying {
-        wait_for(reason, || get(&["-n", namespace, "nhp,nrem"]).to_string().contains(reason).then_some(()));
+        wait_for(reason, || scenario.kubectl(&["get", "nhp,nrem", "-o", "json"]).contains(reason).then_some(()));
         wait_for(&format!("a page about {name}"), || {
             sink.received("page").iter().any(|page| page.to_string().contains(name)).then_some(())
         });

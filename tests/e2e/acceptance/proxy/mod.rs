@@ -148,11 +148,13 @@ impl<'a> Nodes<'a> {
 
     /// A transaction that a second node had got would be in a block.
     fn assert_no_transaction_is_repeated(&self) {
-        let send = async |number: u8| {
-            let transaction = json!([format!("tx{number:02}")]);
+        // In base64: `aa=xxx`, `aa=xxxxxx`, and so on.
+        let write = |number: usize| json!(format!("YWE9{}", "eHh4".repeat(number + 1)));
+        let send = async |number: usize| {
+            let transaction = json!([write(number)]);
             let answer =
                 timeout(PATIENCE, call(&connect(false), self.proxy, "broadcast_tx_sync", &transaction)).await;
-            answer.ok().flatten().is_some_and(|answer| answer["result"]["hash"].is_string())
+            answer.ok().flatten().is_some_and(|answer| answer["result"]["code"] == 0)
         };
         let sent = self.runtime.block_on(futures::future::join_all((0..24).map(send)));
         sleep(Duration::from_secs(30));
@@ -163,7 +165,7 @@ impl<'a> Nodes<'a> {
         let blocks: String = (head.saturating_sub(90).max(1)..head - 2)
             .map(|at| read_block(at).expect("a block").to_string())
             .collect();
-        let included: Vec<_> = (0..24).map(|number| blocks.contains(&format!("\"tx{number:02}\""))).collect();
+        let included: Vec<_> = (0..24).map(|number| blocks.contains(&write(number).to_string())).collect();
         assert!(sent.contains(&false) && sent.contains(&true) && included == sent, "{sent:?} {included:?}");
     }
 
