@@ -121,7 +121,7 @@ fn print_proxies(proxies: &Proxies, output: Output) -> Result<ExitCode, CliError
         warn(&line(note));
     }
     if items.is_empty() && proxies.notes.is_empty() {
-        warn("found no workload with two or more full nodes: check the namespace, and its replicas");
+        warn("found no workload with two or more full nodes: `mainstay discover` shows the roles that it finds");
     }
     Ok(ExitCode::from(u8::from(items.is_empty())))
 }

@@ -159,8 +159,13 @@ impl Approved<'_> {
 
     /// Appends the answer with the key store's signatures. If it gave none, the guard's decision stands: it may have signed
     /// all the same.
-    pub(crate) fn reply(self, outcome: Outcome, signed: Result<Signatures, String>, out: &mut Vec<u8>) -> Outcome {
-        match (self, &signed) {
+    pub(crate) fn reply(
+        self,
+        outcome: Outcome,
+        signed: &Result<Signatures, String>,
+        out: &mut Vec<u8>,
+    ) -> Outcome {
+        match (self, signed) {
             (Self::Vote(vote), Ok(Signatures { message, extension })) => {
                 let extension_signature = extension.as_ref().map_or(&[][..], |signature| signature);
                 Reply::Vote(Vote { signature: message, extension_signature, ..vote })

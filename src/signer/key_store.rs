@@ -53,6 +53,6 @@ impl<K: KeyStore> Signer<K> {
         let (outcome, approved) = self.validator.decide(message, double_sign_guard, out)?;
         let Some(approved) = approved else { return Ok(outcome) };
         let signed = self.key.sign_approved(&self.validator.chain, &approved).await;
-        Ok(approved.reply(outcome, signed, out))
+        Ok(approved.reply(outcome, &signed, out))
     }
 }

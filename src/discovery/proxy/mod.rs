@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use mainstay_core::{
-    client::slug,
+    client::{Software, slug},
     policy::{is_api_name, is_metrics_name, is_private_port},
 };
 use mainstay_resources::{IN_ROTATION, PROXY_OF, policy::PortName};
@@ -59,10 +59,13 @@ fn list_ports(component: &Component<'_>) -> Vec<Port> {
     let mut ports = Vec::from_iter(first.map(|number| Port { name: "rpc".into(), number, is_http: true }));
     for (name, number) in &component.container.ports {
         let (name, number) = (slug(name.as_deref().unwrap_or_default()), *number);
-        let is_grpc = name.contains("grpc");
-        let is_websocket = name.contains("websocket") || name.split('-').any(|word| word == "ws");
-        let is_api = is_api_name(&name) && !is_private_port(Some(&name), number);
+        // That of Erigon is its private API.
+        let is_grpc = name.contains("grpc") && component.guess.software != Software::Execution;
+        let is_websocket =
+            name.contains("websocket") || name.split('-').any(|word| ["ws", "pubsub"].contains(&word));
+        let is_api = (is_api_name(&name) || name == "lcd") && !is_private_port(Some(&name), number);
         let is_private = is_metrics_name(&name)
+            || name.contains("jwt")
             || is_private_port(Some(&name.replace("grpc", "").replace("websocket", "").replace("ws", "")), number);
         if (is_api || is_grpc || is_websocket) && !is_private && ports.iter().all(|port| port.number != number) {
             // Meshes read the protocol from the name.

@@ -40,8 +40,16 @@ async fn proxy_has_only_the_ports_of_clients_and_is_not_taken_for_a_node() {
     let objects = documents(&printed.assert_complains(0, "has no pods until policy geth acts").stdout);
     assert_eq!(json!(objects), discover(&nodes, "--proxy -o json").await.parse_json()["items"]);
     let ports: Vec<_> = objects[0]["spec"]["ports"].as_array().unwrap().iter().map(|port| &port["port"]).collect();
-    assert_eq!(ports, [8545, 8546, 9090]);
+    assert_eq!(ports, [8545, 8546]);
     assert_eq!(objects[1]["spec"]["selector"], json!({"app": "geth", "mainstay.dev/in-rotation": "true"}));
+
+    let mut cosmos = describe_nodes("rpc", 3);
+    let ports = [("rpc", 26657), ("lcd", 1317), ("grpc", 9090), ("p2p", 26656), ("jwt-ws", 7000)];
+    cosmos["spec"]["template"]["spec"]["containers"][0] = json!({"name": "node", "image": "cosmos/gaia",
+        "ports": ports.map(|(name, number)| json!({"name": name, "containerPort": number}))});
+    let service = &discover(&[cosmos], "--proxy -o json").await.parse_json()["items"][0];
+    let names: Vec<_> = service["spec"]["ports"].as_array().unwrap().iter().map(|port| &port["name"]).collect();
+    assert_eq!(names, ["rpc", "http-1317", "tcp-9090"]);
 
     let installed = [&nodes[..], &objects].concat();
     assert_eq!(discover(&installed, "--proxy").await.stdout, printed.stdout);
@@ -112,6 +120,8 @@ async fn only_quick_reads_are_repeated_for_their_time_and_nothing_is_cut_off() {
         ("POST /", format!("[{read},{}{write}]", " ".repeat(200_000)), 1),
         ("POST /", call("eth_getFilterChanges"), 1),
         ("POST /", call("status_and_more"), 1),
+        ("GET /status", write.clone(), 1),
+        ("POST /broadcast_tx_sync", read.clone(), 1),
         ("GET /broadcast_tx_sync?tx=0x01", String::new(), 1),
         ("POST /broadcast_tx_sync?tx=0x01", read.clone(), 1),
     ];

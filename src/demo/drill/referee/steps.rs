@@ -73,6 +73,16 @@ impl Referee<'_> {
         let may_keep_its_state = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
             of.role == Role::Validator && of.step("resync").is_some_and(|step| step["keepSigningState"] == true)
         });
+        let has_no_keys = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
+            let has_flag = |parts: &[&str]| {
+                of.args.iter().any(|flag| parts.iter().any(|part| flag.to_lowercase().contains(part)))
+            };
+            of.policy.get("sharedSlashingProtection") == Some(&json!(true))
+                && has_flag(&["signer"])
+                && !has_flag(&["keystore", "-keys=", "mnemonic", "keymanager", "config"])
+        });
+        let may_sign_on =
+            if repair == Repair::Move { has_no_keys } else { repair == Repair::Restore && may_keep_its_state };
         let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
         let is_ended_by = |wanted: &[Repair]| events().any(|of| of.ended_by.iter().any(|by| wanted.contains(by)));
         let is_of_the_release =
@@ -83,7 +93,7 @@ impl Referee<'_> {
             modes.is_some_and(|modes| modes.contains(&json!("ReadWriteMany"))) && !node.has(&Fault::Cordoned {});
         let harm = match repair {
             Repair::Image => None,
-            _ if signs && !(repair == Repair::Restore && may_keep_its_state) => Some("although it signs"),
+            _ if signs && !may_sign_on => Some("although it signs"),
             Repair::Restore if node.is_months_behind() => None,
             _ if containers.iter().all(|of| self.histories[*of].work != Some(Work::Fails)) => {
                 Some("although it worked, started or synced")
