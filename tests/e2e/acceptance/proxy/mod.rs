@@ -156,7 +156,7 @@ impl<'a> Nodes<'a> {
                 timeout(PATIENCE, call(&connect(false), self.proxy, "broadcast_tx_sync", &transaction)).await;
             answer.ok().flatten().is_some_and(|answer| answer["result"]["code"] == 0)
         };
-        let sent = self.runtime.block_on(futures::future::join_all((0..24).map(send)));
+        let accepted = self.runtime.block_on(futures::future::join_all((0..24).map(send)));
         sleep(Duration::from_secs(30));
         let read_block = |height: u64| {
             self.runtime.block_on(call(&connect(false), self.proxy, "block", &json!([height.to_string()])))
@@ -166,7 +166,10 @@ impl<'a> Nodes<'a> {
             .map(|at| read_block(at).expect("a block").to_string())
             .collect();
         let included: Vec<_> = (0..24).map(|number| blocks.contains(&write(number).to_string())).collect();
-        assert!(sent.contains(&false) && sent.contains(&true) && included == sent, "{sent:?} {included:?}");
+        assert!(
+            accepted.contains(&false) && accepted.contains(&true) && included == accepted,
+            "{accepted:?} {included:?}"
+        );
     }
 
     /// The medians of alternating requests on open connections.
