@@ -375,7 +375,9 @@ impl Signatures {
         {
             return Some(Pace::InStepWithoutSigning);
         }
-        if let Some(until) = self.awaits_blocks(key, block_time, now) {
+        // One that stands behind the chain has not come back.
+        let stands = matches!(target.state.latest_values.heads.progress(), crate::signal::Progress::Stands { .. });
+        if let Some(until) = self.awaits_blocks(key, block_time, now).filter(|_| !stands) {
             return Some(Pace::CatchesUp(until));
         }
         let is_recent = |at: Mono| now.since(at) <= latency(block_time);

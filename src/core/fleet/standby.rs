@@ -95,9 +95,9 @@ mod tests {
     #[test]
     fn member_may_sign_for_a_key_that_is_close_to_jail_but_not_for_a_tombstoned_one() {
         for (signal, may_sign) in [(Signal::MissedRatio, true), (Signal::Tombstoned, false)] {
-            let (mut fleet, pod, now) = (Fleet::default(), testing::pod("n", "a", "x"), Mono(1_000));
-            let mut policy = testing::policy("members", Family::CometBFT, &json!({"role": "Validator"}));
-            policy.id.namespace = "n".into();
+            let (mut fleet, mut pod, now) = (Fleet::default(), testing::pod("n", "a", "x"), Mono(1_000));
+            std::sync::Arc::make_mut(&mut pod).node = Some("machine".into());
+            let policy = testing::policy("members", Family::CometBFT, &json!({"role": "Validator"}));
             let target = TargetKey { policy: Key::of(&policy), uid: "a".into() };
             let network = testing::network("net", "CometBFT", &["n"]);
             fleet.sync(vec![network], vec![policy], std::slice::from_ref(&pod), now, now);
