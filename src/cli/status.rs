@@ -5,7 +5,7 @@ mod data;
 use std::{io, process::ExitCode, time::Duration};
 
 use mainstay_core::signal::text::line;
-use mainstay_operator::dashboard::{Filter, Look, Overview, State, text_lines};
+use mainstay_operator::dashboard::{Filter, Overview, ShownHealth, State, text_lines};
 use serde_json::Value;
 
 use super::{
@@ -78,7 +78,7 @@ async fn read_status(reader: &ClusterReader, args: &Args) -> Result<Status, CliE
         let known: Vec<_> = state.networks.iter().filter_map(|network| network.metadata.name.as_deref()).collect();
         return Err(format!("there is no Network {name} here; there is [{}]", known.join(", ")).into());
     }
-    let is_quiet = overview.matters.is_empty() && overview.more == 0 && state.banners.is_empty();
+    let is_quiet = overview.problems.is_empty() && overview.more == 0 && state.banners.is_empty();
     let is_well = is_quiet && !state.policies.is_empty();
     Ok(Status {
         page: to_page(&state, &filter, args.verbose),
@@ -91,9 +91,9 @@ fn to_page(state: &State, filter: &Filter, is_verbose: bool) -> Page {
     let mut page = Page::default();
     for (look, text) in text_lines(state, filter, is_verbose) {
         let tone = match look {
-            Some(Look::Unhealthy) => Tone::Bad,
-            Some(Look::Suspect | Look::Unknown | Look::Repairing) => Tone::Warning,
-            Some(Look::Healthy) => Tone::Good,
+            Some(ShownHealth::Unhealthy) => Tone::Bad,
+            Some(ShownHealth::Suspect | ShownHealth::Unknown | ShownHealth::Repairing) => Tone::Warning,
+            Some(ShownHealth::Healthy) => Tone::Good,
             None => Tone::Plain,
         };
         page.add_line(tone, &text);

@@ -86,7 +86,7 @@ impl Account {
             evidence: condition.message.clone(),
             next: next.to_owned(),
             attention,
-            advice: "see to what the cause names".to_owned(),
+            advice: "repair what is named under Cause".to_owned(),
             ..Self::new(format!("{subject} {effect}"))
         })
     }

@@ -6,7 +6,7 @@ use super::current::MOST_REPLICAS;
 
 const KEPT: usize = 20;
 
-/// The record after this moment. `incidents`: those that last, each with whether it has a page.
+/// Returns `known` with the pages that have begun or ended by `now`. `incidents`: the open ones, each with whether it is paged.
 pub fn note_pages(
     known: &[PagedIncident],
     incidents: &[(IncidentStatus, bool)],

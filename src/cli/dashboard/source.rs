@@ -14,7 +14,7 @@ use kube::{
     core::{PartialObjectMeta, SelectorExt as _},
 };
 use mainstay_operator::dashboard::{
-    Filter, FoundTargets, Look, Lookup, PolicyDetails, Source, State, TargetRow, infer_health,
+    Filter, FoundTargets, Lookup, PolicyDetails, ShownHealth, Source, State, TargetRow, infer_health,
 };
 use mainstay_resources::NodeHealthPolicy;
 use serde::de::DeserializeOwned;
@@ -116,7 +116,7 @@ impl UserSource {
             ..TargetRow::default()
         };
         let mut rows: Vec<_> = names.into_iter().map(row).collect();
-        rows.sort_by_key(|row| Look::of(&row.health));
+        rows.sort_by_key(|row| ShownHealth::of(&row.health));
         let note =
             pods.as_ref().as_ref().err().map(|why| {
                 format!("Healthy targets are missing, as the pods of {namespace} cannot be listed: {why}")
@@ -146,7 +146,7 @@ impl Source for UserSource {
                 found.note = found.note.or(note);
             }
             found.count = found.targets.len();
-            found.targets.sort_by_key(|row| Look::of(&row.health));
+            found.targets.sort_by_key(|row| ShownHealth::of(&row.health));
             found.targets.truncate(most);
             found
         })

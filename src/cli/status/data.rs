@@ -2,7 +2,7 @@
 
 use kube::ResourceExt;
 use mainstay_analysis::incidents::signer::{describe_signer, describe_sites, find_next_step};
-use mainstay_operator::dashboard::{Filter, Matter, Overview, State, Subject};
+use mainstay_operator::dashboard::{Filter, Overview, Problem, State, Subject};
 use mainstay_resources::reported::Activity;
 use serde_json::{Value, json};
 
@@ -20,7 +20,7 @@ pub fn describe(state: &State, filter: &Filter, overview: &Overview, is_well: bo
         "warnings": state.banners,
         "notes": state.list_notes(),
         "paused": overview.paused,
-        "attention": overview.matters.iter().map(describe_matter).collect::<Vec<_>>(),
+        "attention": overview.problems.iter().map(describe_problem).collect::<Vec<_>>(),
         "attentionNotListed": overview.more,
         "failoverGroups": groups.collect::<Vec<_>>(),
         "networks": overview.networks,
@@ -38,22 +38,22 @@ pub fn without_progress(status: &Value) -> Value {
     status
 }
 
-fn describe_matter(matter: &Matter) -> Value {
-    let (kind, namespace, policy) = match &matter.subject {
+fn describe_problem(problem: &Problem) -> Value {
+    let (kind, namespace, policy) = match &problem.subject {
         Subject::Target { namespace, policy, .. } => ("Pod", Some(namespace), Some(policy)),
         Subject::Policy { namespace, policy } => ("NodeHealthPolicy", Some(namespace), Some(policy)),
         Subject::Group { namespace, .. } => ("FailoverGroup", Some(namespace), None),
         Subject::Network => ("Network", None, None),
     };
-    let account = &matter.account;
+    let account = &problem.account;
     let activity = match account.activity {
         Activity::Repairing => "active",
         Activity::Blocked => "blocked",
         Activity::Waiting | Activity::None => "none",
     };
     json!({
-        "kind": kind, "namespace": namespace, "name": matter.name(), "policy": policy, "network": matter.network,
-        "state": matter.word, "since": account.since, "why": account.describe_cause(),
-        "action": {"state": activity, "message": account.next}, "pods": matter.pods, "account": account,
+        "kind": kind, "namespace": namespace, "name": problem.name(), "policy": policy, "network": problem.network,
+        "state": problem.state, "since": account.since, "why": account.describe_cause(),
+        "action": {"state": activity, "message": account.next}, "pods": problem.pods, "account": account,
     })
 }

@@ -256,7 +256,7 @@ impl<'a> Tmkms<'a> {
         ("A tmkms that also dials a node is a second user of the key.", map)
     }
 
-    /// A member whose tmkms fails is unhealthy, so it takes over from nobody and is restarted.
+    /// A member whose tmkms fails is unhealthy, so it never takes over, and is restarted.
     pub fn extend_policy(&self, spec: &mut Value, validator: &Validator<'_>) {
         let signals = json!([{"signal": SIGNAL, "metric": "mainstay_gate_key_store_ready"}]);
         append(

@@ -14,8 +14,8 @@ mod text;
 mod views;
 
 pub use facts::{
-    Details, Filter, FoundTargets, LiveNetwork, Look, Lookup, Mark, Matter, NetworkRow, Overview, Partner,
-    Partners, Period, PolicyDetails, ProtectedPolicies, RelayerValues, SignalValue, Source, State, Subject,
+    Details, Filter, FoundTargets, LiveNetwork, Lookup, Mark, NetworkRow, Overview, Partner, Partners, Period,
+    PolicyDetails, Problem, ProtectedPolicies, RelayerValues, ShownHealth, SignalValue, Source, State, Subject,
     TargetRow, Threshold, UpgradeDetails, UpgradeOutlook, describe_connections, describe_steps, describe_waits,
     infer_health,
 };

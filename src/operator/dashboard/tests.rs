@@ -244,7 +244,7 @@ fn pods_that_fail_together_are_one_entry() {
     state.networks.clear();
     add_incidents(&mut state, 0, 5, "x", &Value::Null);
     let overview = Overview::of(&state, &Filter::default());
-    assert_eq!(overview.matters.iter().map(|matter| matter.pod_count).collect::<Vec<_>>(), [5]);
+    assert_eq!(overview.problems.iter().map(|problem| problem.pod_count).collect::<Vec<_>>(), [5]);
     assert_eq!(overview.headline(), "1 problem needs you now");
 }
 
@@ -256,16 +256,16 @@ fn pod_that_fails_with_its_partner_is_part_of_that_entry_unless_it_is_more_urgen
         state.networks.clear();
         add_incidents(&mut state, 0, 1, "does not answer", &json!({"attention": "Later"}));
         add_incidents(&mut state, 1, 1, "has stopped", &json!({"causedBy": "policy-0", "attention": attention}));
-        let matters = Overview::of(&state, &Filter::default()).matters;
-        assert_eq!(matters.len(), entries, "{attention}");
-        assert_eq!(matters[0].account.context.ends_with("Because of it, pod-1-0 has stopped."), entries == 1);
+        let problems = Overview::of(&state, &Filter::default()).problems;
+        assert_eq!(problems.len(), entries, "{attention}");
+        assert_eq!(problems[0].account.context.ends_with("Because of it, pod-1-0 has stopped."), entries == 1);
     }
 }
 
 #[test]
 fn filter_selects_by_every_part_of_the_address() {
     let state = fleet(2, 1, "x");
-    let count = |filter: Filter| Overview::of(&state, &filter).matters.len();
+    let count = |filter: Filter| Overview::of(&state, &filter).problems.len();
     let by = |change: fn(&mut Filter)| {
         let mut filter = Filter::default();
         change(&mut filter);
@@ -318,6 +318,6 @@ fn canary_lists_only_pods_that_its_original_does_not() {
     original.spec.mode = mainstay_resources::policy::Mode::Enforce;
     original.status.as_mut().unwrap().targets[0].pod = "pod-1-0".into();
     let overview = Overview::of(&state, &Filter::default());
-    let pods = overview.matters.iter().map(|matter| matter.name().to_owned());
+    let pods = overview.problems.iter().map(|problem| problem.name().to_owned());
     assert_eq!(pods.filter(|name| name.starts_with("pod")).collect::<Vec<_>>(), ["pod-0-1", "pod-1-0", "pod-1-1"]);
 }

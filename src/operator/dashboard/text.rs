@@ -9,7 +9,7 @@ use mainstay_core::signal::text::line;
 use mainstay_resources::reported::ConditionType;
 
 use super::facts::{
-    Filter, Look, Matter, NetworkRow, Overview, ProtectedPolicies, State, Subject, describe_connections,
+    Filter, NetworkRow, Overview, Problem, ProtectedPolicies, ShownHealth, State, Subject, describe_connections,
     describe_steps, describe_waits, format, names,
 };
 
@@ -26,46 +26,48 @@ pub fn format_account(account: &Account, now: Timestamp) -> Vec<String> {
 }
 
 /// Each line with the state that it reports, if any. `is_verbose`: with the names of causes and guards.
-pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Option<Look>, String)> {
+pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Option<ShownHealth>, String)> {
     let overview = Overview::of(state, filter);
     let mut page = Vec::new();
-    let mut say = |look: Option<Look>, text: &str| page.push((look, line(text)));
+    let mut say = |look: Option<ShownHealth>, text: &str| page.push((look, line(text)));
     for banner in &state.banners {
-        say(Some(Look::Unhealthy), &format!("! {banner}"));
+        say(Some(ShownHealth::Unhealthy), &format!("! {banner}"));
     }
     for note in state.list_notes() {
         say(None, &format!("({note})"));
     }
-    let quiet = if overview.targets == 0 || overview.more > 0 { Look::Unknown } else { Look::Healthy };
-    say(Some(overview.matters.first().map_or(quiet, |worst| worst.look)), &overview.headline());
+    let quiet =
+        if overview.targets == 0 || overview.more > 0 { ShownHealth::Unknown } else { ShownHealth::Healthy };
+    say(Some(overview.problems.first().map_or(quiet, |worst| worst.shown_health)), &overview.headline());
     for paused in &overview.paused {
-        say(Some(Look::Suspect), &format!("  paused: {paused}"));
+        say(Some(ShownHealth::Suspect), &format!("  paused: {paused}"));
     }
     if state.policies.is_empty() && state.notes.is_empty() {
         say(None, "`mainstay discover` prints policies for the nodes of your cluster.");
     }
     let warnings = overview.group_warnings();
-    for matter in overview.matters.iter().filter(|matter| is_verbose || warnings.is_none() || !matter.is_warning())
+    for problem in
+        overview.problems.iter().filter(|problem| is_verbose || warnings.is_none() || !problem.is_warning())
     {
-        let kind = match &matter.subject {
+        let kind = match &problem.subject {
             Subject::Target { namespace, policy, .. } => format!("policy {namespace}/{policy}, network"),
             Subject::Policy { namespace, .. } => format!("policy in {namespace}, network"),
             Subject::Group { namespace, .. } => format!("failover group in {namespace}, network"),
             Subject::Network => "network".to_owned(),
         };
         let others =
-            if matter.pod_count > 1 { format!(" and {} more", matter.pod_count - 1) } else { String::new() };
+            if problem.pod_count > 1 { format!(" and {} more", problem.pod_count - 1) } else { String::new() };
         say(None, "");
         say(
-            Some(matter.look),
-            &format!("{}{others}  {}  ({kind} {})", matter.name(), matter.word, matter.network),
+            Some(problem.shown_health),
+            &format!("{}{others}  {}  ({kind} {})", problem.name(), problem.state, problem.network),
         );
-        let details = if is_verbose { list_details(state, matter) } else { Vec::new() };
-        format_account(&matter.account, state.now).iter().chain(&details).for_each(|text| say(None, text));
+        let details = if is_verbose { list_details(state, problem) } else { Vec::new() };
+        format_account(&problem.account, state.now).iter().chain(&details).for_each(|text| say(None, text));
     }
     if let Some(warnings) = warnings.filter(|_| !is_verbose) {
         say(None, "");
-        say(Some(Look::Suspect), &format!("{warnings}; --verbose has each"));
+        say(Some(ShownHealth::Suspect), &format!("{warnings}; --verbose has each"));
     }
     if overview.more > 0 {
         say(None, &format!("and {} more", overview.more));
@@ -98,7 +100,7 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
             failing.first().filter(|_| overview.networks.iter().any(|row| row.name == name))
         {
             say(
-                Some(Look::Suspect),
+                Some(ShownHealth::Suspect),
                 &format!(
                     "References of {name} without a vote: {} of {}. {first}: {problem}",
                     failing.len(),
@@ -132,10 +134,11 @@ fn list_rollouts(state: &State, filter: &Filter) -> impl Iterator<Item = String>
 }
 
 /// The status of each of its pods.
-fn list_details(state: &State, matter: &Matter) -> Vec<String> {
-    let Subject::Target { namespace, policy, .. } = &matter.subject else { return Vec::new() };
+fn list_details(state: &State, problem: &Problem) -> Vec<String> {
+    let Subject::Target { namespace, policy, .. } = &problem.subject else { return Vec::new() };
     let status = state.find_policy(namespace, policy).and_then(|policy| policy.status.as_ref());
-    let targets = status.into_iter().flat_map(|status| &status.targets).filter(|of| matter.pods.contains(&of.pod));
+    let targets =
+        status.into_iter().flat_map(|status| &status.targets).filter(|of| problem.pods.contains(&of.pod));
     let lines = targets.flat_map(|of| {
         let guards =
             of.holding.iter().map(|held| format!("      {} blocks {}: {}", held.guard, of.next, held.message));
@@ -146,12 +149,12 @@ fn list_details(state: &State, matter: &Matter) -> Vec<String> {
 
 fn format_networks(networks: &[NetworkRow], now: Timestamp) -> Vec<String> {
     let format_row = |row: &NetworkRow| {
-        let count = |of: &dyn Fn(Look) -> bool| -> usize {
+        let count = |of: &dyn Fn(ShownHealth) -> bool| -> usize {
             row.targets.iter().filter(|(look, _)| of(*look)).map(|(_, count)| count).sum()
         };
         [
             row.name.clone(),
-            format!("{} of {}", count(&|look| look == Look::Healthy), count(&|_| true)),
+            format!("{} of {}", count(&|look| look == ShownHealth::Healthy), count(&|_| true)),
             row.height.map_or_else(|| "unknown".to_owned(), format::number),
             match row.risen_at {
                 Some(at) => format!("{} ago", format::between(at, now)),

@@ -3,7 +3,7 @@
 //!
 //! [`api`] is the client of the Eth2 Keymanager API, and [`certificate`] its TLS. [`keystores`] finds the keys, [`imports`]
 //! says which one is imported when, [`export`] stores their slashing protection histories, [`interchange`] reads them,
-//! [`leave`] removes the keys, and [`supervisor`] decides. What a key is imported with is decided in `mainstay_signing::watermark`.
+//! [`removal`] removes the keys, and [`supervisor`] decides. What a key is imported with is decided in `mainstay_signing::watermark`.
 //!
 //! Every request is about one key: the history of each grows by 12 MB a year, and a request must end within seconds.
 //!
@@ -20,6 +20,6 @@ pub mod export;
 mod imports;
 pub mod interchange;
 pub mod keystores;
-mod leave;
 mod options;
+mod removal;
 pub mod supervisor;

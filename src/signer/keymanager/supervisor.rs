@@ -15,7 +15,7 @@ use super::{
     imports::Imports,
     interchange::Interchange,
     keystores::{KeyFiles, find_keystores},
-    leave::{EXPORT, Removal},
+    removal::{EXPORT, Removal},
 };
 use crate::{
     backend::{self, SigningBackend, TermState},
@@ -137,7 +137,7 @@ impl SigningBackend for Supervisor<'_> {
     }
 
     async fn remove(&mut self, removal: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
-        self.leave(removal, late, now).await
+        self.remove_keys(removal, late, now).await
     }
 
     /// While other keys sign, nothing else shows that one does not. A client that was never given its key looks like a standby.

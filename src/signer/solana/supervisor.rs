@@ -55,32 +55,36 @@ impl SigningBackend for Supervisor<'_> {
     /// Puts the newest vote state into the ledger.
     async fn prepare(&mut self, term: &mut TermState, _now: u64) -> Result<bool, String> {
         let seen = self.admin.look().await.map_err(|error| error.to_string())?;
-        let has_it = self.has_it(&seen);
+        let has_staked_identity = self.has_staked_identity(&seen);
         if self.unexpected_identity {
             // Its votes are unknown.
             term.launcher.runs = true;
-            return if has_it { self.put_out().await } else { Err(Self::UNEXPECTED_IDENTITY.into()) };
+            return if has_staked_identity {
+                self.remove_unexpected_identity().await
+            } else {
+                Err(Self::UNEXPECTED_IDENTITY.into())
+            };
         }
         let record = term.own().ok_or("the signing record names another pod as the active signer")?;
-        self.last = self.bring(record)?;
+        self.last = self.install_vote_state(record)?;
         self.ready = Some(seen);
         Ok(true)
     }
 
     async fn add(&mut self) -> Result<(), String> {
         match self.ready.take() {
-            Some(seen) => self.give(&seen).await,
-            None => self.stay().await,
+            Some(seen) => self.set_staked_identity(&seen).await,
+            None => self.keep_staked_identity().await,
         }
     }
 
     async fn check(&mut self, _now: u64) -> Result<(), String> {
-        self.stay().await
+        self.keep_staked_identity().await
     }
 
     async fn keep_out(&mut self) -> Result<(), String> {
         match self.admin.look().await {
-            Ok(seen) if self.has_it(&seen) => self.put_out().await,
+            Ok(seen) if self.has_staked_identity(&seen) => self.remove_unexpected_identity().await,
             // The validator does not run, or is still starting.
             Ok(_) | Err(AdminError::Silent(_) | AdminError::Refused { .. }) => Ok(()),
             Err(error) => Err(error.to_string()),
@@ -88,7 +92,7 @@ impl SigningBackend for Supervisor<'_> {
     }
 
     async fn remove(&mut self, removal: &mut Self::Removal, late: bool, now: u64) -> Result<bool, String> {
-        self.left = self.leave(removal, late, now).await?;
+        self.left = self.remove_identity(removal, late, now).await?;
         Ok(self.left.is_some())
     }
 
@@ -140,10 +144,10 @@ impl<'a> Supervisor<'a> {
     }
 
     /// Whether the validator has the staked identity. Remembers if it has it without a request.
-    pub(super) fn has_it(&mut self, seen: &Seen) -> bool {
-        let has_it = seen.identity == self.key;
-        self.unexpected_identity |= has_it && self.asked.as_ref() != Some(&seen.born);
-        has_it
+    pub(super) fn has_staked_identity(&mut self, seen: &Seen) -> bool {
+        let has_staked_identity = seen.identity == self.key;
+        self.unexpected_identity |= has_staked_identity && self.asked.as_ref() != Some(&seen.born);
+        has_staked_identity
     }
 
     pub(super) const UNEXPECTED_IDENTITY: &'static str = "the validator had the staked identity, but this signer had \
@@ -151,7 +155,7 @@ impl<'a> Supervisor<'a> {
          proven. Until then the staked identity is not set, and the signing term is not sealed";
 
     /// Puts the newest vote state into the ledger, and returns the slot of its last vote.
-    fn bring(&self, record: &Record) -> Result<u64, String> {
+    fn install_vote_state(&self, record: &Record) -> Result<u64, String> {
         let (epoch, name) = (record.term.epoch.0, &self.options.member.name);
         let own = self.memory.read().map_err(|why| format!("the staked identity is not set: {why}"));
         let (tower, vouched) = (self.memory.tower(), self.memory.vouched(epoch));
@@ -194,7 +198,7 @@ impl<'a> Supervisor<'a> {
     }
 
     /// Sets the staked identity of the process that was seen.
-    async fn give(&mut self, seen: &Seen) -> Result<(), String> {
+    async fn set_staked_identity(&mut self, seen: &Seen) -> Result<(), String> {
         let needs_tower = self.memory.read()?.is_none_or(|files| self.memory.needs_tower(&files));
         self.admin.add_voters(&self.options.keypair).await.map_err(|error| error.to_string())?;
         (self.asked, self.unanswered, self.killed_at) = (Some(seen.born.clone()), true, None);
@@ -209,11 +213,15 @@ impl<'a> Supervisor<'a> {
     }
 
     /// Checks that the validator still has the identity. After a restart it is set again, with the tower of its own ledger.
-    async fn stay(&mut self) -> Result<(), String> {
+    async fn keep_staked_identity(&mut self) -> Result<(), String> {
         let seen = self.admin.look().await.map_err(|error| error.to_string())?;
-        let has_it = self.has_it(&seen);
+        let has_staked_identity = self.has_staked_identity(&seen);
         if self.unexpected_identity {
-            return if has_it { self.put_out().await } else { Err(Self::UNEXPECTED_IDENTITY.into()) };
+            return if has_staked_identity {
+                self.remove_unexpected_identity().await
+            } else {
+                Err(Self::UNEXPECTED_IDENTITY.into())
+            };
         }
         let own = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
         let last = self.memory.last_vote(&own)?;
@@ -226,10 +234,10 @@ impl<'a> Supervisor<'a> {
             ));
         }
         self.last = last;
-        if has_it { Ok(()) } else { self.give(&seen).await }
+        if has_staked_identity { Ok(()) } else { self.set_staked_identity(&seen).await }
     }
 
-    async fn put_out<T>(&self) -> Result<T, String> {
+    async fn remove_unexpected_identity<T>(&self) -> Result<T, String> {
         self.admin.remove_voters().await.map_err(|error| error.to_string())?;
         self.admin.set_identity(&self.options.unstaked, false).await.map_err(|error| error.to_string())?;
         Err(Self::UNEXPECTED_IDENTITY.into())

@@ -30,7 +30,9 @@ use tokio_util::sync::CancellationToken;
 use super::{context::Context, report::timestamp};
 use crate::{
     cluster::{read_stop, watch::Key},
-    dashboard::{self, Filter, FoundTargets, LiveNetwork, Look, Lookup, PolicyDetails, RelayerValues, State},
+    dashboard::{
+        self, Filter, FoundTargets, LiveNetwork, Lookup, PolicyDetails, RelayerValues, ShownHealth, State,
+    },
     server,
 };
 
@@ -249,7 +251,7 @@ impl dashboard::Source for Source {
                     .filter(|of| has_name(&of.pod.name) && filter.wants(of.health().kind.name())),
             );
         }
-        found.sort_by_key(|target| (Look::of(target.health().kind.name()), &target.pod.name));
+        found.sort_by_key(|target| (ShownHealth::of(target.health().kind.name()), &target.pod.name));
         let targets = found.iter().take(most).map(policy::describe_row).collect();
         Box::pin(std::future::ready(FoundTargets { targets, count: found.len(), note: None }))
     }

@@ -19,7 +19,7 @@ use super::{
     super::{context::Context, policy::journal_of},
     time_of,
 };
-use crate::dashboard::{Look, Partner, Partners, PolicyDetails, TargetRow, UpgradeDetails, UpgradeOutlook};
+use crate::dashboard::{Partner, Partners, PolicyDetails, ShownHealth, TargetRow, UpgradeDetails, UpgradeOutlook};
 
 const MOST_ROWS: usize = 50;
 const MOST_PARTNERS: usize = 4;
@@ -53,7 +53,8 @@ pub(super) fn describe(
     targets.sort_by_key(|(outlook, target)| {
         let has_problem = outlook.as_ref().is_some_and(|of| of.problem.is_some());
         // Pods keep their place while all are shown.
-        let urgency = (count > MOST_ROWS).then(|| (Look::of(target.health().kind.name()), Reverse(has_problem)));
+        let urgency =
+            (count > MOST_ROWS).then(|| (ShownHealth::of(target.health().kind.name()), Reverse(has_problem)));
         (urgency, target.pod.name.len(), &target.pod.name)
     });
     let rows = targets.into_iter().take(MOST_ROWS).map(|(upgrade, target)| {

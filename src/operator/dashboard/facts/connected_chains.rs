@@ -3,7 +3,7 @@
 use mainstay_resources::{NodeHealthPolicy, policy::Role};
 use serde::Serialize;
 
-use super::{Look, RelayerValues, State, names, networks::outdated_since};
+use super::{RelayerValues, ShownHealth, State, names, networks::outdated_since};
 
 #[derive(Clone, Debug, Serialize)]
 #[serde(rename_all = "camelCase")]
@@ -37,14 +37,14 @@ pub enum PathState {
 }
 
 impl PathState {
-    pub const fn shown(self) -> (Look, &'static str) {
+    pub const fn shown(self) -> (ShownHealth, &'static str) {
         match self {
-            Self::ChainHalted => (Look::Unknown, "Waits for a chain"),
-            Self::ClientExpired => (Look::Unhealthy, "Client expired"),
-            Self::Unknown => (Look::Unknown, "Unknown"),
-            Self::TargetUnhealthy => (Look::Unhealthy, "Unhealthy"),
-            Self::Degraded => (Look::Suspect, "Degraded"),
-            Self::Working => (Look::Healthy, "Working"),
+            Self::ChainHalted => (ShownHealth::Unknown, "Waits for a chain"),
+            Self::ClientExpired => (ShownHealth::Unhealthy, "Client expired"),
+            Self::Unknown => (ShownHealth::Unknown, "Unknown"),
+            Self::TargetUnhealthy => (ShownHealth::Unhealthy, "Unhealthy"),
+            Self::Degraded => (ShownHealth::Suspect, "Degraded"),
+            Self::Working => (ShownHealth::Healthy, "Working"),
         }
     }
 }
@@ -110,10 +110,10 @@ fn cause(policy: &NodeHealthPolicy, networks: &[End], values: RelayerValues) -> 
         (PathState::Unknown, format!("The height of {unknown} is unknown: check the Network and its references."))
     } else if let Some(held) = guards.find(|held| held.guard == "NetworkStalled") {
         (PathState::Unknown, held.message.clone())
-    } else if let Some(target) = status.targets.iter().min_by_key(|target| Look::of(&target.verdict)) {
-        let state = match Look::of(&target.verdict) {
-            Look::Unhealthy if status.counts.healthy == 0 => PathState::TargetUnhealthy,
-            Look::Unknown if status.counts.healthy == 0 => PathState::Unknown,
+    } else if let Some(target) = status.targets.iter().min_by_key(|target| ShownHealth::of(&target.verdict)) {
+        let state = match ShownHealth::of(&target.verdict) {
+            ShownHealth::Unhealthy if status.counts.healthy == 0 => PathState::TargetUnhealthy,
+            ShownHealth::Unknown if status.counts.healthy == 0 => PathState::Unknown,
             _ => PathState::Degraded,
         };
         (state, format!("{}: {}", target.pod, target.evidence))

@@ -3,9 +3,9 @@
 pub mod connected_chains;
 mod details;
 mod filter;
-mod matters;
 mod networks;
 mod overview;
+mod problems;
 mod protection;
 mod state;
 
@@ -15,8 +15,8 @@ pub use details::{
 };
 pub use filter::Filter;
 pub use mainstay_analysis::format;
-pub use matters::{Look, Matter, Subject, infer_health, list_of_policy};
-pub use networks::{NetworkRow, count_looks, row as describe_network};
+pub use networks::{NetworkRow, count_by_health, row as describe_network};
 pub use overview::Overview;
+pub use problems::{Problem, ShownHealth, Subject, infer_health, list_of_policy};
 pub use protection::{ProtectedPolicies, describe_connections, describe_steps, describe_waits};
 pub use state::{LiveNetwork, RelayerValues, Source, State, names};

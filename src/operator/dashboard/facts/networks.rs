@@ -9,7 +9,7 @@ use mainstay_resources::{
 };
 use serde::{Serialize, Serializer};
 
-use super::{Look, Matter, State, Subject};
+use super::{Problem, ShownHealth, State, Subject};
 
 /// A leader reports a new head or a stall well within this time (milliseconds).
 const REPORTED_WITHIN: u64 = 120_000;
@@ -22,7 +22,7 @@ pub struct NetworkRow {
     pub chain: String,
     /// The number of targets with each look.
     #[serde(serialize_with = "write_as_map")]
-    pub targets: Vec<(Look, usize)>,
+    pub targets: Vec<(ShownHealth, usize)>,
     pub height: Option<i64>,
     /// When it last rose; without the operator's memory, known only while it does not.
     #[serde(rename = "noBlockSince")]
@@ -47,14 +47,20 @@ pub struct NextUpgrade {
     pub due_at: Option<Timestamp>,
 }
 
-fn write_as_map<S: Serializer>(targets: &[(Look, usize)], serializer: S) -> Result<S::Ok, S::Error> {
+fn write_as_map<S: Serializer>(targets: &[(ShownHealth, usize)], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.collect_map(targets.iter().copied())
 }
 
 /// The number of their targets with each look.
-pub fn count_looks<'a>(policies: impl IntoIterator<Item = &'a NodeHealthPolicy>) -> Vec<(Look, usize)> {
-    let mut looks =
-        [Look::Unhealthy, Look::Suspect, Look::Unknown, Look::Repairing, Look::Healthy].map(|look| (look, 0));
+pub fn count_by_health<'a>(policies: impl IntoIterator<Item = &'a NodeHealthPolicy>) -> Vec<(ShownHealth, usize)> {
+    let mut looks = [
+        ShownHealth::Unhealthy,
+        ShownHealth::Suspect,
+        ShownHealth::Unknown,
+        ShownHealth::Repairing,
+        ShownHealth::Healthy,
+    ]
+    .map(|look| (look, 0));
     for counts in policies.into_iter().filter_map(|policy| Some(policy.status.as_ref()?.counts)) {
         // A target that is being repaired is unhealthy, or healthy since a moment ago.
         let ill = size(counts.acting).min(size(counts.unhealthy));
@@ -86,7 +92,7 @@ pub fn row(state: &State, network: &Network) -> NetworkRow {
     };
     NetworkRow {
         chain: network.spec.chain_id.clone(),
-        targets: count_looks(policies.map(AsRef::as_ref)),
+        targets: count_by_health(policies.map(AsRef::as_ref)),
         height: live.and_then(|live| i64::try_from(live.height).ok()).or(head.map(|head| head.height)),
         risen_at: risen_at.or_else(|| Some(stall?.since.as_ref()?.0)),
         references: References {
@@ -113,7 +119,7 @@ pub fn outdated_since(state: &State, network: &Network) -> Option<Timestamp> {
     (age.checked_sub(REPORTED_WITHIN)? > validate_network(network).ok()?.stalled_after).then_some(risen_at)
 }
 
-pub fn outdated(state: &State, network: &Network) -> Option<Matter> {
+pub fn outdated(state: &State, network: &Network) -> Option<Problem> {
     let name = network.metadata.name.as_ref()?;
     let account = Account {
         since: Some(outdated_since(state, network)?),
@@ -123,7 +129,7 @@ pub fn outdated(state: &State, network: &Network) -> Option<Matter> {
         advice: "check that Mainstay, or the shard of this network, has a leader".into(),
         ..Account::new(format!("network {name} is not known to be watched"))
     };
-    Some(Matter::new((Look::Unknown, "Outdated"), Subject::Network, name, account))
+    Some(Problem::new((ShownHealth::Unknown, "Outdated"), Subject::Network, name, account))
 }
 
 /// A count of a status, which is never negative.

@@ -9,46 +9,46 @@ use super::{
     Links,
     widgets::{capitalize, countdown, name, prose, prose_with_commands, since, state},
 };
-use crate::dashboard::facts::{Matter, Subject, format};
+use crate::dashboard::facts::{Problem, Subject, format};
 
 const MOST_PODS: usize = 8;
 const MOST_STEPS: usize = 30;
 
 /// What needs attention; nothing if nothing does.
-pub(super) fn draw_matters(matters: &[Matter], more: usize, now: Timestamp, links: &Links) -> Markup {
+pub(super) fn draw_problems(problems: &[Problem], more: usize, now: Timestamp, links: &Links) -> Markup {
     html! {
-        @if !matters.is_empty() { h2.skip { "Needs attention" } ul.matters { @for matter in matters { (draw_matter(matter, now, links)) } } }
+        @if !problems.is_empty() { h2.skip { "Needs attention" } ul.problems { @for problem in problems { (draw_problem(problem, now, links)) } } }
         @if more > 0 { p.soft { "And " (more) " more: open a network, or search for a name." } }
     }
 }
 
-fn draw_matter(matter: &Matter, now: Timestamp, links: &Links) -> Markup {
-    let (account, network) = (&matter.account, links.to(&["networks", &matter.network]));
-    let policy = if let Subject::Target { namespace, policy, .. } = &matter.subject {
+fn draw_problem(problem: &Problem, now: Timestamp, links: &Links) -> Markup {
+    let (account, network) = (&problem.account, links.to(&["networks", &problem.network]));
+    let policy = if let Subject::Target { namespace, policy, .. } = &problem.subject {
         Some((namespace, policy))
     } else {
         None
     };
     let href = policy
-        .map_or_else(|| network.clone(), |(namespace, policy)| links.target(namespace, policy, matter.name()));
+        .map_or_else(|| network.clone(), |(namespace, policy)| links.target(namespace, policy, problem.name()));
     html! {
-        li class={ "card matter " (matter.look.class()) "-edge" } {
+        li class={ "card problem " (problem.shown_health.class()) "-edge" } {
             div.headline {
-                (state(matter.look, &matter.word))
+                (state(problem.shown_health, &problem.state))
                 h3 { a href=(href) { (prose(&account.effect)) } }
                 @if let Some(at) = account.since { (since(at, now)) }
             }
             p.soft.place {
-                "network " a href=(network) { (name(&matter.network)) }
+                "network " a href=(network) { (name(&problem.network)) }
                 @if let Some((namespace, policy)) = policy {
                     ", policy " (name(&format!("{namespace}/{policy}")))
-                    @if matter.pod_count > 1 {
-                        ": " @for pod in matter.pods.iter().take(MOST_PODS) { a href=(links.target(namespace, policy, pod)) { (name(pod)) } " " }
-                        @if matter.pod_count > MOST_PODS { "and " (matter.pod_count - MOST_PODS) " more" }
+                    @if problem.pod_count > 1 {
+                        ": " @for pod in problem.pods.iter().take(MOST_PODS) { a href=(links.target(namespace, policy, pod)) { (name(pod)) } " " }
+                        @if problem.pod_count > MOST_PODS { "and " (problem.pod_count - MOST_PODS) " more" }
                     }
                 }
             }
-            (draw_parts(account, matches!(matter.subject, Subject::Group { .. }), now))
+            (draw_parts(account, matches!(problem.subject, Subject::Group { .. }), now))
         }
     }
 }

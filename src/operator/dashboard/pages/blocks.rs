@@ -9,7 +9,7 @@ use super::{
     widgets::{capitalize, health, name, prose, state},
 };
 use crate::dashboard::{
-    facts::{Look, Mark, TargetRow, format},
+    facts::{Mark, ShownHealth, TargetRow, format},
     views::network::{Group, Member, NetworkView},
 };
 
@@ -81,12 +81,12 @@ fn draw_member(view: &NetworkView, group: &Group, member: &Member, links: &Links
     let mut rows = view.policies.iter().flat_map(|policy| &policy.details.targets);
     let row = rows.find(|row| row.namespace == group.namespace && member.pod.as_ref() == Some(&row.pod));
     let (look, word) = match (member.signing, member.can_take_over) {
-        (Some(Signing::Signs), _) => (Look::Healthy, "Signs"),
-        (Some(Signing::IsActive), _) => (Look::Healthy, "Active signer"),
-        (Some(Signing::MaySign), _) => (Look::Suspect, "May still sign"),
-        (Some(Signing::Stopped), _) => (Look::Suspect, "Does not sign"),
-        (None, true) => (Look::Healthy, "Stands by"),
-        (None, false) => (Look::Unhealthy, "Cannot take over"),
+        (Some(Signing::Signs), _) => (ShownHealth::Healthy, "Signs"),
+        (Some(Signing::IsActive), _) => (ShownHealth::Healthy, "Active signer"),
+        (Some(Signing::MaySign), _) => (ShownHealth::Suspect, "May still sign"),
+        (Some(Signing::Stopped), _) => (ShownHealth::Suspect, "Does not sign"),
+        (None, true) => (ShownHealth::Healthy, "Stands by"),
+        (None, false) => (ShownHealth::Unhealthy, "Cannot take over"),
     };
     html! { li.box.used[matches!(member.signing, Some(Signing::Signs | Signing::IsActive))] {
         b { "Member " (name(&member.name)) }

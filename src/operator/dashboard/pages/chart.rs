@@ -11,7 +11,7 @@ use mainstay_core::signal::{Signal, Unit, Value};
 use maud::{Markup, html};
 
 use super::widgets::{capitalize, name, prose};
-use crate::dashboard::facts::{Details, Look, Period, SignalValue, format};
+use crate::dashboard::facts::{Details, Period, ShownHealth, SignalValue, format};
 
 /// In pixels: the curves lie between these two, and the times below them.
 const TOP: f64 = 16.0;
@@ -98,17 +98,17 @@ pub(super) fn draw_health(details: &Details, marks: &Marks<'_>) -> Markup {
     // Short periods stay visible: they are drawn over the long ones.
     spans.sort_by_key(|(from, to, _)| to.duration_until(*from));
     let looks = [
-        (Look::Healthy, "healthy"),
-        (Look::Suspect, "suspect"),
-        (Look::Unhealthy, "unhealthy"),
-        (Look::Unknown, "unknown"),
+        (ShownHealth::Healthy, "healthy"),
+        (ShownHealth::Suspect, "suspect"),
+        (ShownHealth::Unhealthy, "unhealthy"),
+        (ShownHealth::Unknown, "unknown"),
     ];
     html! { div.card.pad data-quiet {
         svg height="62" role="img" aria-label=(texts.join(", ")) {
             rect.unobserved x="0" y="18" width="100%" height="22" {}
             @for (from, to, health) in &spans {
                 @let (x, end) = (period.percent(*from), period.percent(*to));
-                rect class={ "span " (Look::of(health).class()) } x=(percent(x.min(99.5))) y="18" width=(percent((end - x).max(0.5))) height="22" {
+                rect class={ "span " (ShownHealth::of(health).class()) } x=(percent(x.min(99.5))) y="18" width=(percent((end - x).max(0.5))) height="22" {
                     title { (health) " from " (format::clock(*from)) }
                 }
             }

@@ -7,7 +7,7 @@ use super::{
     widgets::{name, prose, state},
 };
 use crate::dashboard::facts::{
-    Look,
+    ShownHealth,
     connected_chains::{End, Path},
     format,
 };
@@ -17,9 +17,9 @@ const MOST: usize = 20;
 pub(super) fn draw(paths: &[Path], is_of_one_network: bool, links: &Links) -> Markup {
     let end = |end: &End| {
         let (look, word) = match end.halted {
-            Some(true) => (Look::Unhealthy, "Halted"),
-            Some(false) => (Look::Healthy, "Makes blocks"),
-            None => (Look::Unknown, "Unknown"),
+            Some(true) => (ShownHealth::Unhealthy, "Halted"),
+            Some(false) => (ShownHealth::Healthy, "Makes blocks"),
+            None => (ShownHealth::Unknown, "Unknown"),
         };
         html! { div.box { a href=(links.to(&["networks", &end.name])) { (name(&end.name)) } (state(look, word)) } }
     };

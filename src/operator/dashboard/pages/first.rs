@@ -34,11 +34,11 @@ pub(super) fn draw(view: &First, state: &State, filter: &Filter, links: &Links) 
         (target_table::draw(&found.targets, true, links))
     } };
     let (folded, open): (Vec<_>, Vec<_>) =
-        view.attention.iter().cloned().partition(|matter| view.warnings.is_some() && matter.is_warning());
+        view.attention.iter().cloned().partition(|problem| view.warnings.is_some() && problem.is_warning());
     let attention = html! {
-        (account::draw_matters(&open, view.attention_not_listed, now, links))
+        (account::draw_problems(&open, view.attention_not_listed, now, links))
         @if let Some(warnings) = &view.warnings {
-            details id="warnings" { summary { (warnings) } (account::draw_matters(&folded, 0, now, links)) }
+            details id="warnings" { summary { (warnings) } (account::draw_problems(&folded, 0, now, links)) }
         }
     };
     let parts = vec![

@@ -11,7 +11,7 @@ use super::{
     widgets::{ago, commands, name, prose, state},
 };
 use crate::dashboard::{
-    facts::{Look, format},
+    facts::{ShownHealth, format},
     views::incidents::List,
 };
 
@@ -58,15 +58,15 @@ fn count_seconds(incident: &Incident) -> Option<i64> {
 
 fn draw_outcome(incident: &Incident) -> Markup {
     let (look, word) = match (incident.outcome, incident.account.activity) {
-        (Outcome::Repaired | Outcome::RepairedOnRequest, _) if incident.planned => (Look::Healthy, "Done"),
-        (Outcome::Repaired, _) if incident.only_rerouted => (Look::Healthy, "Recovered by itself"),
-        (Outcome::Repaired, _) => (Look::Healthy, "Repaired"),
-        (Outcome::RepairedOnRequest, _) => (Look::Healthy, "Repaired on request"),
-        (Outcome::OperatorAlerted, _) if incident.ended.is_some() => (Look::Suspect, "Ended after a page"),
-        (Outcome::OperatorAlerted, _) => (Look::Unhealthy, "Paged"),
-        (Outcome::Unverified, Activity::Repairing) => (Look::Repairing, "Being repaired"),
-        (Outcome::Unverified, _) if !incident.account.next.is_empty() => (Look::Unhealthy, "Ongoing"),
-        (Outcome::Unverified, _) => (Look::Unknown, "No end recorded"),
+        (Outcome::Repaired | Outcome::RepairedOnRequest, _) if incident.planned => (ShownHealth::Healthy, "Done"),
+        (Outcome::Repaired, _) if incident.only_rerouted => (ShownHealth::Healthy, "Recovered by itself"),
+        (Outcome::Repaired, _) => (ShownHealth::Healthy, "Repaired"),
+        (Outcome::RepairedOnRequest, _) => (ShownHealth::Healthy, "Repaired on request"),
+        (Outcome::OperatorAlerted, _) if incident.ended.is_some() => (ShownHealth::Suspect, "Ended after a page"),
+        (Outcome::OperatorAlerted, _) => (ShownHealth::Unhealthy, "Paged"),
+        (Outcome::Unverified, Activity::Repairing) => (ShownHealth::Repairing, "Being repaired"),
+        (Outcome::Unverified, _) if !incident.account.next.is_empty() => (ShownHealth::Unhealthy, "Ongoing"),
+        (Outcome::Unverified, _) => (ShownHealth::Unknown, "No end recorded"),
     };
     state(look, word)
 }

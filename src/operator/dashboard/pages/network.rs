@@ -42,7 +42,7 @@ pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Page {
     };
     let parts = vec![
         ("head", head),
-        ("attention", account::draw_matters(&view.attention, view.attention_not_listed, now, links)),
+        ("attention", account::draw_problems(&view.attention, view.attention_not_listed, now, links)),
         ("facts", facts),
         ("upgrade", upgrade::draw(view, now, links)),
         ("groups", blocks::draw_groups(view, links)),
@@ -56,7 +56,7 @@ pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Page {
     let title = match view.attention.len() + view.attention_not_listed {
         0 => row.name.clone(),
         1 => format!("1 problem in {}", row.name),
-        matters => format!("{matters} problems in {}", row.name),
+        problems => format!("{problems} problems in {}", row.name),
     };
     Page { title, parts }
 }

@@ -8,7 +8,7 @@ use super::{
     widgets::{health, name},
 };
 use crate::dashboard::{
-    facts::{Look, Partners, TargetRow},
+    facts::{Partners, ShownHealth, TargetRow},
     views::network::NetworkView,
 };
 
@@ -19,7 +19,7 @@ pub(super) fn draw(view: &NetworkView, links: &Links) -> Markup {
     let mut all: Vec<_> = rows.flat_map(|row| row.needs.iter().map(move |partners| (row, partners))).collect();
     if all.len() > MOST {
         all.sort_by_key(|(row, partners)| {
-            partners.pods.iter().map(|of| Look::of(&of.health)).chain([Look::of(&row.health)]).min()
+            partners.pods.iter().map(|of| ShownHealth::of(&of.health)).chain([ShownHealth::of(&row.health)]).min()
         });
     }
     html! { @if !all.is_empty() {
@@ -30,7 +30,7 @@ pub(super) fn draw(view: &NetworkView, links: &Links) -> Markup {
 }
 
 fn draw_need(row: &TargetRow, partners: &Partners, links: &Links) -> Markup {
-    let works = partners.pods.iter().any(|of| of.is_in_use && Look::of(&of.health) == Look::Healthy);
+    let works = partners.pods.iter().any(|of| of.is_in_use && ShownHealth::of(&of.health) == ShownHealth::Healthy);
     let relation = match partners.matching {
         Matching::Any => "needs one of",
         Matching::SameOrdinal => "is paired with",

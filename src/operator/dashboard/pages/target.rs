@@ -16,16 +16,16 @@ use crate::dashboard::{
 
 pub(super) fn draw(view: &Target, now: Timestamp, links: &Links) -> Page {
     let (pod, policy) = (&view.pod, &view.policy);
-    let (namespace, account) = (&policy.namespace, view.attention.as_ref().map(|matter| &matter.account));
+    let (namespace, account) = (&policy.namespace, view.attention.as_ref().map(|problem| &problem.account));
     let head = html! {
         p.trail { a href=(links.to(&[""])) { "Networks" } " / " a href=(links.to(&["networks", &policy.network])) { (name(&policy.network)) } " /" }
-        @match view.attention.as_ref().filter(|matter| matter.pod_count == 1) {
-            Some(matter) => { h1 { (prose(&matter.account.effect)) } }
+        @match view.attention.as_ref().filter(|problem| problem.pod_count == 1) {
+            Some(problem) => { h1 { (prose(&problem.account.effect)) } }
             None => { h1 { (name(pod)) } }
         }
         p {
-            @match view.attention.as_ref().filter(|matter| matter.pod_count == 1) {
-                Some(matter) => { (state(matter.look, &matter.word)) }
+            @match view.attention.as_ref().filter(|problem| problem.pod_count == 1) {
+                Some(problem) => { (state(problem.shown_health, &problem.state)) }
                 None => { (health(&view.health)) }
             }
             " " @if let Some(at) = account.and_then(|of| of.since) { (since(at, now)) " " }
@@ -33,9 +33,9 @@ pub(super) fn draw(view: &Target, now: Timestamp, links: &Links) -> Page {
         }
     };
     let story = html! { @match (&view.attention, account) {
-        (Some(matter), Some(account)) => { div.columns {
+        (Some(problem), Some(account)) => { div.columns {
             div {
-                h2 { @if matter.pod_count > 1 { (prose(&account.effect)) } @else { "In short" } }
+                h2 { @if problem.pod_count > 1 { (prose(&account.effect)) } @else { "In short" } }
                 div.card.pad { (account::draw_parts(account, false, now)) }
             }
             @if !account.done.is_empty() || !account.steps_to_come.is_empty() {

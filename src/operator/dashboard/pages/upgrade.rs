@@ -8,7 +8,7 @@ use super::{
     widgets::{countdown, name, prose, state},
 };
 use crate::dashboard::{
-    facts::{Look, UpgradeOutlook, format},
+    facts::{ShownHealth, UpgradeOutlook, format},
     views::network::NetworkView,
 };
 
@@ -18,7 +18,7 @@ pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Markup 
     let Some(upgrade) = &view.upgrade else { return html! {} };
     let rows = view.policies.iter().flat_map(|policy| &policy.details.targets);
     let mut pods: Vec<_> = rows.filter_map(|row| Some((row, row.upgrade.as_ref()?))).collect();
-    pods.sort_by_key(|(_, outlook)| describe(outlook).0.min(Look::Repairing));
+    pods.sort_by_key(|(_, outlook)| describe(outlook).0.min(ShownHealth::Repairing));
     let left = upgrade.height.zip(view.network.height).map(|(height, head)| height.cast_signed() - head);
     let switched = pods.iter().filter(|(_, outlook)| outlook.has_release).count();
     html! {
@@ -55,11 +55,11 @@ pub(super) fn draw(view: &NetworkView, now: Timestamp, links: &Links) -> Markup 
     }
 }
 
-const fn describe(outlook: &UpgradeOutlook) -> (Look, &'static str) {
+const fn describe(outlook: &UpgradeOutlook) -> (ShownHealth, &'static str) {
     match outlook {
-        UpgradeOutlook { is_at_risk: true, .. } => (Look::Unhealthy, "Will stop"),
-        UpgradeOutlook { problem: Some(_), .. } => (Look::Suspect, "May stop"),
-        UpgradeOutlook { has_release: true, .. } => (Look::Repairing, "Has the new release"),
-        UpgradeOutlook { .. } => (Look::Repairing, "Ready to switch"),
+        UpgradeOutlook { is_at_risk: true, .. } => (ShownHealth::Unhealthy, "Will stop"),
+        UpgradeOutlook { problem: Some(_), .. } => (ShownHealth::Suspect, "May stop"),
+        UpgradeOutlook { has_release: true, .. } => (ShownHealth::Repairing, "Has the new release"),
+        UpgradeOutlook { .. } => (ShownHealth::Repairing, "Ready to switch"),
     }
 }

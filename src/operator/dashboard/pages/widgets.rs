@@ -4,14 +4,14 @@ use jiff::Timestamp;
 use mainstay_resources::policy::Mode;
 use maud::{Markup, html};
 
-use crate::dashboard::facts::{Look, format};
+use crate::dashboard::facts::{ShownHealth, format};
 
-pub(super) fn state(look: Look, word: &str) -> Markup {
+pub(super) fn state(look: ShownHealth, word: &str) -> Markup {
     html! { span class={ "state " (look.class()) } { (word) } }
 }
 
 pub(super) fn health(health: &str) -> Markup {
-    state(Look::of(health), health)
+    state(ShownHealth::of(health), health)
 }
 
 /// A name, which is not broken at its hyphens, and whose script does not turn the line around.
@@ -90,7 +90,7 @@ pub(super) const fn describe_mode(mode: Mode) -> &'static str {
 }
 
 /// Targets as dots, or as counts if there are many.
-pub(super) fn dots(targets: &[(Look, usize)]) -> Markup {
+pub(super) fn dots(targets: &[(ShownHealth, usize)]) -> Markup {
     const MOST: usize = 30;
     let present = targets.iter().filter(|(_, count)| *count > 0);
     let text =
@@ -111,11 +111,11 @@ pub(super) fn dots(targets: &[(Look, usize)]) -> Markup {
 
 pub(super) fn legend() -> Markup {
     let looks = [
-        (Look::Healthy, "healthy"),
-        (Look::Repairing, "being repaired"),
-        (Look::Suspect, "suspect"),
-        (Look::Unhealthy, "unhealthy"),
-        (Look::Unknown, "unknown, never counted as healthy"),
+        (ShownHealth::Healthy, "healthy"),
+        (ShownHealth::Repairing, "being repaired"),
+        (ShownHealth::Suspect, "suspect"),
+        (ShownHealth::Unhealthy, "unhealthy"),
+        (ShownHealth::Unknown, "unknown, never counted as healthy"),
     ];
     html! { p.legend { @for (look, text) in looks { span { i class={ "dot " (look.class()) } {} (text) } " " } } }
 }

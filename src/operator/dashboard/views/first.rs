@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::incidents;
 use crate::dashboard::facts::{
-    Filter, FoundTargets, Matter, NetworkRow, Overview, Source, State,
+    Filter, FoundTargets, NetworkRow, Overview, Problem, Source, State,
     connected_chains::{Path, paths},
 };
 
@@ -22,9 +22,9 @@ pub struct First {
     pub summary: String,
     pub targets: usize,
     pub paused: Vec<String>,
-    pub attention: Vec<Matter>,
+    pub attention: Vec<Problem>,
     pub attention_not_listed: usize,
-    /// One line for the matters that are only warnings, if there are several.
+    /// One line for the problems that are only warnings, if there are several.
     pub warnings: Option<String>,
     /// The result of a search.
     pub found: Option<FoundTargets>,
@@ -63,7 +63,7 @@ impl First {
             warnings,
             targets: overview.targets,
             paused: overview.paused,
-            attention: overview.matters,
+            attention: overview.problems,
             attention_not_listed: overview.more,
             found: if is_search { Some(source.find(filter, MOST_FOUND).await) } else { None },
             networks: overview.networks,

@@ -10,7 +10,7 @@ use serde::Serialize;
 
 use super::{incidents, policies::PolicySummary};
 use crate::dashboard::facts::{
-    Filter, Matter, NetworkRow, Overview, PolicyDetails, Source, State, UpgradeDetails,
+    Filter, NetworkRow, Overview, PolicyDetails, Problem, Source, State, UpgradeDetails,
     connected_chains::{Path, paths},
     describe_network, names,
 };
@@ -23,7 +23,7 @@ const MOST_INCIDENTS: usize = 10;
 #[serde(rename_all = "camelCase")]
 pub struct NetworkView {
     pub network: NetworkRow,
-    pub attention: Vec<Matter>,
+    pub attention: Vec<Problem>,
     pub attention_not_listed: usize,
     /// With the pods of all its policies.
     pub upgrade: Option<UpgradeDetails>,
@@ -89,7 +89,7 @@ impl NetworkView {
         Ok(Self {
             upgrade: sum_up_upgrade(&listed, &row),
             network: row,
-            attention: overview.matters,
+            attention: overview.problems,
             attention_not_listed: overview.more,
             references: network.status.iter().flat_map(|status| status.references.clone()).collect(),
             failover_groups: state

@@ -8,7 +8,7 @@ use mainstay_resources::{
 };
 use serde::Serialize;
 
-use crate::dashboard::facts::{Filter, Look, State, count_looks, names};
+use crate::dashboard::facts::{Filter, ShownHealth, State, count_by_health, names};
 
 const MOST: usize = 200;
 
@@ -29,7 +29,7 @@ pub struct PolicySummary {
     pub mode: Mode,
     /// The number of targets with each look.
     #[serde(skip)]
-    pub looks: Vec<(Look, usize)>,
+    pub looks: Vec<(ShownHealth, usize)>,
     pub counts: mainstay_resources::policy::Counts,
     /// What it does about a target that fails, the gentlest step first.
     pub steps: Vec<Step>,
@@ -77,7 +77,7 @@ impl PolicySummary {
             network: spec.network.clone(),
             role: spec.role,
             mode: spec.mode,
-            looks: count_looks([policy]),
+            looks: count_by_health([policy]),
             counts: policy.status.as_ref().map(|status| status.counts).unwrap_or_default(),
             steps,
             protection: policy.status.iter().flat_map(|status| status.protection.clone()).collect(),

@@ -4,7 +4,7 @@ use mainstay_analysis::incidents::Incident;
 use serde::Serialize;
 
 use super::{incidents, policies::PolicySummary};
-use crate::dashboard::facts::{Details, Filter, Lookup, Matter, Source, State, infer_health, list_of_policy};
+use crate::dashboard::facts::{Details, Filter, Lookup, Problem, Source, State, infer_health, list_of_policy};
 
 const MOST_INCIDENTS: usize = 10;
 /// Instead of the health of a pod that is being replaced, or was.
@@ -16,7 +16,7 @@ pub struct Target {
     pub pod: String,
     pub policy: PolicySummary,
     pub health: String,
-    pub attention: Option<Matter>,
+    pub attention: Option<Problem>,
     pub details: Option<Details>,
     /// Why there are no details.
     pub note: Option<String>,
@@ -40,7 +40,7 @@ impl Target {
             state.remediations.iter().filter(|of| !of.phase().is_final()).map(AsRef::as_ref).collect();
         let has_pod = |pods: &[String]| pods.iter().any(|of| of == pod);
         let attention =
-            list_of_policy(state, policy, &open_steps).into_iter().find(|matter| has_pod(&matter.pods));
+            list_of_policy(state, policy, &open_steps).into_iter().find(|problem| has_pod(&problem.pods));
         let filter = Filter { network: policy.spec.network.clone(), ..Filter::default() };
         // Pods of a Deployment have the name of their replica, and two changing suffixes.
         let replaces = |former: &String| {

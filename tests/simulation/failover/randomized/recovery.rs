@@ -68,7 +68,7 @@ impl Cluster {
         self.push(LOOK, Event::Intervention);
     }
 
-    /// Allows for all confirmed heights, for another failover, and for a minute or two.
+    /// Moves the deadline for signing past the reserved heights, two more windows, and two minutes of blocks.
     fn postpone(&mut self) {
         let moments = 120_000 / self.parameters.block;
         let confirmed = self.api.record.bound().max(Height(self.chain.head + 1 + self.parameters.window));

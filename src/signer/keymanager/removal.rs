@@ -86,10 +86,15 @@ impl Supervisor<'_> {
     }
 
     /// Whether it is certain that the client no longer has any of the keys.
-    pub(super) async fn leave(&mut self, leaving: &mut Removal, late: bool, now: u64) -> Result<bool, String> {
+    pub(super) async fn remove_keys(
+        &mut self,
+        removal: &mut Removal,
+        is_overdue: bool,
+        now: u64,
+    ) -> Result<bool, String> {
         let running = self.options.client.as_deref().map(processes).transpose();
         let running = running.map_err(|error| format!("failed to list the client's processes: {error}"))?;
-        let remaining = leaving.remaining.get_or_insert_with(|| self.guarded.clone());
+        let remaining = removal.remaining.get_or_insert_with(|| self.guarded.clone());
         let Some(running) = running else {
             self.delete_keys(remaining, TIMEOUT).await.map_err(|failure| failure.why)?;
             self.delete_returned_keys().await?;
@@ -99,17 +104,17 @@ impl Supervisor<'_> {
                     .into(),
             );
         };
-        let Some(before) = leaving.before.clone() else {
-            leaving.restarted = (leaving.killed && !running.is_empty()).then(|| leaving.restarted.unwrap_or(now));
+        let Some(before) = removal.before.clone() else {
+            removal.restarted = (removal.killed && !running.is_empty()).then(|| removal.restarted.unwrap_or(now));
             let further_keys = remaining.len().saturating_sub(1) as u64;
-            if let Err(failure) = self.delete_keys(remaining, if leaving.killed { EXPORT } else { TIMEOUT }).await
+            if let Err(failure) = self.delete_keys(remaining, if removal.killed { EXPORT } else { TIMEOUT }).await
             {
                 let start = START + START_PER_KEY * further_keys;
                 let is_starting =
-                    failure.is_silent && leaving.restarted.is_some_and(|since| now.saturating_sub(since) < start);
+                    failure.is_silent && removal.restarted.is_some_and(|since| now.saturating_sub(since) < start);
                 // The client does not answer, or with an error: end it anyway.
-                if late && !is_starting {
-                    (leaving.killed, leaving.restarted) = (true, None);
+                if is_overdue && !is_starting {
+                    (removal.killed, removal.restarted) = (true, None);
                     for one in running {
                         let _ = end(one, true);
                     }
@@ -117,10 +122,10 @@ impl Supervisor<'_> {
                 return Err(failure.why);
             }
             // All of these processes may have keys in memory.
-            leaving.before = Some(processes_or(self.options.client.as_deref(), running));
+            removal.before = Some(processes_or(self.options.client.as_deref(), running));
             return Ok(false);
         };
-        if leaving.unexpected_identity {
+        if removal.unexpected_identity {
             self.delete_returned_keys().await?;
             return Err(
                 "the client had a key again after a restart: remove the key from the client's own folders. The \
@@ -138,26 +143,26 @@ impl Supervisor<'_> {
         let alive: Vec<_> = before.iter().copied().filter(|one| lives(*one)).collect();
         if !alive.is_empty() {
             for one in alive {
-                end(one, late).map_err(|error| format!("failed to end the client: {error}"))?;
+                end(one, is_overdue).map_err(|error| format!("failed to end the client: {error}"))?;
             }
             return Ok(false);
         }
-        if running.is_empty() || running != leaving.after {
+        if running.is_empty() || running != removal.after {
             // A new process may still find the key in its folders: the waiting time begins again.
-            (leaving.after, leaving.without) = (running, None);
+            (removal.after, removal.without) = (running, None);
             return Ok(false);
         }
         match self.manager.list_keys().await {
             Ok(listed) if !listed.is_disjoint(&self.guarded) => {
-                leaving.unexpected_identity = true;
+                removal.unexpected_identity = true;
                 Ok(false)
             }
             Ok(_) => {
-                let without = *leaving.without.get_or_insert(now);
+                let without = *removal.without.get_or_insert(now);
                 Ok(now.saturating_sub(without) >= self.options.settle)
             }
             Err(ApiError::Silent(_)) => {
-                leaving.without = None;
+                removal.without = None;
                 Ok(false)
             }
             Err(error) => Err(error.to_string()),

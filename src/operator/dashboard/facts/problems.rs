@@ -12,10 +12,10 @@ use serde::Serialize;
 
 use super::{State, names, networks::size};
 
-/// How a state is shown, worst first.
+/// Decides the colour and the icon of a state. The worst is first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Look {
+pub enum ShownHealth {
     Unhealthy,
     Suspect,
     Unknown,
@@ -26,11 +26,11 @@ pub enum Look {
 /// Something that needs attention.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Matter {
-    pub look: Look,
-    /// The state in a word.
-    #[serde(rename = "state")]
-    pub word: String,
+pub struct Problem {
+    #[serde(rename = "look")]
+    pub shown_health: ShownHealth,
+    /// In a word, such as `Unhealthy`.
+    pub state: String,
     #[serde(flatten)]
     pub subject: Subject,
     pub network: String,
@@ -48,12 +48,12 @@ pub struct Matter {
     /// The policy of the failing pod that its pods need.
     #[serde(skip)]
     pub caused_by: String,
-    /// The effects of the matters that it explains.
+    /// The effects of the problems that it explains.
     #[serde(skip)]
     pub consequences: Vec<String>,
 }
 
-/// What a matter is about.
+/// What a problem is about.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(tag = "kind")]
 pub enum Subject {
@@ -76,7 +76,7 @@ pub enum Subject {
     Network,
 }
 
-impl Look {
+impl ShownHealth {
     pub fn of(health: &str) -> Self {
         match health {
             "Unhealthy" => Self::Unhealthy,
@@ -98,13 +98,18 @@ impl Look {
     }
 }
 
-impl Matter {
-    pub(super) fn new((look, word): (Look, &str), subject: Subject, network: &str, account: Account) -> Self {
+impl Problem {
+    pub(super) fn new(
+        (shown_health, state): (ShownHealth, &str),
+        subject: Subject,
+        network: &str,
+        account: Account,
+    ) -> Self {
         let pods: Vec<_> = if let Subject::Target { pod, .. } = &subject { vec![pod.clone()] } else { Vec::new() };
-        let (word, network) = (word.to_owned(), network.to_owned());
+        let (state, network) = (state.to_owned(), network.to_owned());
         Self {
-            look,
-            word,
+            shown_health,
+            state,
             subject,
             network,
             pod_count: pods.len(),
@@ -120,13 +125,13 @@ impl Matter {
     fn of_condition(subject: Subject, (name, network): (&str, &str), condition: &Condition) -> Option<Self> {
         let account = Account::of_condition(name, condition)?;
         let kind = if condition.status == "True" { &condition.type_ } else { &condition.reason };
-        let matter = Self::new((look_of(&account), &split_words(kind)), subject, network, account);
-        Some(Self { condition: ConditionType::parse(&condition.type_), ..matter })
+        let problem = Self::new((find_shown_health(&account), &split_words(kind)), subject, network, account);
+        Some(Self { condition: ConditionType::parse(&condition.type_), ..problem })
     }
 
     /// Whether its pod works, and no step is due.
     pub fn is_warning(&self) -> bool {
-        self.is_healthy && self.look == Look::Suspect && self.account.activity == Activity::None
+        self.is_healthy && self.shown_health == ShownHealth::Suspect && self.account.activity == Activity::None
     }
 
     pub fn name(&self) -> &str {
@@ -140,7 +145,7 @@ impl Matter {
 }
 
 /// `open_steps`: the remediations that have not ended.
-pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&NodeRemediation]) -> Vec<Matter> {
+pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&NodeRemediation]) -> Vec<Problem> {
     use ConditionType::{
         Conflict, DoubleSigned, Invalid, MemoryExhausted, PortMismatch, RolloutStopped, RunningOut, StormActive,
         TelemetryLost,
@@ -149,21 +154,26 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
     let Some(status) = &policy.status else { return Vec::new() };
     let of_policy = || Subject::Policy { namespace: namespace.into(), policy: name.into() };
     let of_pod = |pod: &str| Subject::Target { namespace: namespace.into(), policy: name.into(), pod: pod.into() };
-    let mut matters = Vec::new();
+    let mut problems = Vec::new();
     for (incident, account) in Account::list_of_policy(policy, state.remediations.iter().map(AsRef::as_ref)) {
         let shown = match incident.health.as_str() {
-            "Healthy" => (Look::Repairing, "Recovering"),
-            health => (Look::of(health), health),
+            "Healthy" => (ShownHealth::Repairing, "Recovering"),
+            health => (ShownHealth::of(health), health),
         };
-        matters.push(Matter {
+        problems.push(Problem {
             pods: incident.pods.clone(),
             pod_count: size(incident.count.unwrap_or(0)),
-            is_healthy: Look::of(&incident.health) == Look::Healthy,
+            is_healthy: ShownHealth::of(&incident.health) == ShownHealth::Healthy,
             caused_by: find_origin(policy, incident).to_owned(),
-            ..Matter::new(shown, incident.pods.first().map_or_else(of_policy, |pod| of_pod(pod)), network, account)
+            ..Problem::new(
+                shown,
+                incident.pods.first().map_or_else(of_policy, |pod| of_pod(pod)),
+                network,
+                account,
+            )
         });
     }
-    let has_incidents = !matters.is_empty();
+    let has_incidents = !problems.is_empty();
     let mut covered: BTreeSet<_> =
         status.incidents.iter().flat_map(|of| of.pods.iter().chain(&of.replicas)).collect();
     for entry in open_steps.iter().filter(|of| Some(&of.spec.policy.uid) == policy.metadata.uid.as_ref()) {
@@ -173,7 +183,12 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
             && covered.insert(&target.pod)
         {
             let account = History::describe_step(entry, state.remediations.iter().map(AsRef::as_ref)).account;
-            matters.push(Matter::new((Look::Repairing, "Repairing"), of_pod(&target.pod), network, account));
+            problems.push(Problem::new(
+                (ShownHealth::Repairing, "Repairing"),
+                of_pod(&target.pod),
+                network,
+                account,
+            ));
         }
     }
     let is_counted = |cause: &str| {
@@ -181,12 +196,12 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
     };
     for target in status.targets.iter().filter(|of| !covered.contains(&of.pod) && !is_counted(&of.cause)) {
         let shown = match target.verdict.as_str() {
-            "Healthy" => (Look::Suspect, "Warning"),
-            health => (Look::of(health), health),
+            "Healthy" => (ShownHealth::Suspect, "Warning"),
+            health => (ShownHealth::of(health), health),
         };
         let account = Account::of_target(target, policy.spec.mode, state.now);
-        let is_healthy = Look::of(&target.verdict) == Look::Healthy;
-        matters.push(Matter { is_healthy, ..Matter::new(shown, of_pod(&target.pod), network, account) });
+        let is_healthy = ShownHealth::of(&target.verdict) == ShownHealth::Healthy;
+        problems.push(Problem { is_healthy, ..Problem::new(shown, of_pod(&target.pod), network, account) });
     }
     // An incident says what blocks its steps.
     let is_reported =
@@ -206,7 +221,7 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
     let refused = ConditionType::Ready
         .find(&status.conditions)
         .filter(|ready| ready.reason == ConditionReason::NotAllowed.name());
-    matters.extend(refused.map(|ready| {
+    problems.extend(refused.map(|ready| {
         let account = Account {
             since: Some(ready.last_transition_time.0),
             evidence: ready.message.clone(),
@@ -214,13 +229,13 @@ pub fn list_of_policy(state: &State, policy: &NodeHealthPolicy, open_steps: &[&N
             advice: format!("run `kubectl edit network {network}`"),
             ..Account::new(format!("{label} watches nothing: its pods are not restarted, re-routed or paged"))
         };
-        Matter::new((look_of(&account), &split_words(&ready.reason)), of_policy(), network, account)
+        Problem::new((find_shown_health(&account), &split_words(&ready.reason)), of_policy(), network, account)
     }));
     let conditions = status.conditions.iter().filter(is_reported);
-    matters.extend(
-        conditions.filter_map(|condition| Matter::of_condition(of_policy(), (&label, network), condition)),
+    problems.extend(
+        conditions.filter_map(|condition| Problem::of_condition(of_policy(), (&label, network), condition)),
     );
-    matters
+    problems
 }
 
 /// The policy whose incident may explain this one. A client is restarted when its upstream is switched.
@@ -229,8 +244,8 @@ fn find_origin<'a>(policy: &'a NodeHealthPolicy, incident: &'a IncidentStatus) -
     find_upstream_policy(policy).filter(|_| is_restarted).unwrap_or(&incident.caused_by)
 }
 
-/// All that concerns one upgrade is one matter.
-pub(super) fn list_of_network(network: &Network) -> Vec<Matter> {
+/// All that concerns one upgrade is one problem.
+pub(super) fn list_of_network(network: &Network) -> Vec<Problem> {
     use ConditionType::{ChainStalled, UpgradeAtRisk, UpgradeUnprepared, Upgrading};
     let name = names(&network.metadata).1;
     let Some(status) = &network.status else { return Vec::new() };
@@ -242,33 +257,33 @@ pub(super) fn list_of_network(network: &Network) -> Vec<Matter> {
         _ => false,
     };
     let conditions = status.conditions.iter().filter(|of| of.status == "True");
-    let matters = conditions.filter(|of| !ConditionType::parse(&of.type_).is_some_and(is_repeated)).filter_map(
+    let problems = conditions.filter(|of| !ConditionType::parse(&of.type_).is_some_and(is_repeated)).filter_map(
         |condition| {
-            let general = Matter::of_condition(Subject::Network, (&format!("network {name}"), name), condition)?;
+            let general = Problem::of_condition(Subject::Network, (&format!("network {name}"), name), condition)?;
             let Some(incident) = status.incidents.iter().find(|of| of.condition == condition.type_) else {
                 return Some(general);
             };
             let account = Account::of_status(incident);
-            Some(Matter { look: look_of(&account), account, ..general })
+            Some(Problem { shown_health: find_shown_health(&account), account, ..general })
         },
     );
-    matters.collect()
+    problems.collect()
 }
 
-pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
+pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Problem> {
     use ConditionType::{Blocked, DoubleSigned, DuplicateKey, Invalid, Unlatched};
     let (namespace, name) = names(&group.metadata);
     let conditions = group.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let describe = |kind: ConditionType| {
         let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
         let label = format!("failover group {namespace}/{name}");
-        let mut matter =
-            Matter::of_condition(subject, (&label, &group.spec.network), kind.find_true(conditions)?)?;
-        matter.account.add_context(&format!("At present {}.", describe_signer(group)));
+        let mut problem =
+            Problem::of_condition(subject, (&label, &group.spec.network), kind.find_true(conditions)?)?;
+        problem.account.add_context(&format!("At present {}.", describe_signer(group)));
         if kind == Unlatched {
-            "No finalizer".clone_into(&mut matter.word);
+            "No finalizer".clone_into(&mut problem.state);
         }
-        Some(matter)
+        Some(problem)
     };
     [DoubleSigned, Blocked, Invalid, DuplicateKey, Unlatched]
         .into_iter()
@@ -279,20 +294,20 @@ pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Matter> {
 
 fn describe_group(
     group: &FailoverGroup,
-    word: &str,
+    state: &str,
     effect: &str,
     evidence: String,
     attention: Attention,
-) -> Matter {
+) -> Problem {
     let (namespace, name) = names(&group.metadata);
     let account = Account {
         evidence,
         attention,
-        advice: "see to what the cause names; `mainstay failover` lets a fit standby sign".to_owned(),
+        advice: "follow docs/failover/runbooks.md; `mainstay failover` lets a ready standby sign".to_owned(),
         ..Account::new(format!("failover group {namespace}/{name} {effect}"))
     };
-    Matter::new(
-        (look_of(&account), word),
+    Problem::new(
+        (find_shown_health(&account), state),
         Subject::Group { namespace: namespace.into(), name: name.into() },
         &group.spec.network,
         account,
@@ -300,7 +315,7 @@ fn describe_group(
 }
 
 /// All pods may be healthy meanwhile.
-fn find_idle_key(group: &FailoverGroup) -> Option<Matter> {
+fn find_idle_key(group: &FailoverGroup) -> Option<Problem> {
     use ConditionReason::{
         Ahead, ArbiterUnreachable, HolderGone, NobodyFit, NotActivated, NotClaimed, NotUp, Passed, RecordGone,
         Sealed, Stopped,
@@ -316,7 +331,7 @@ fn find_idle_key(group: &FailoverGroup) -> Option<Matter> {
 }
 
 /// No policy of this cluster shows the members of another.
-fn find_unfit_site(group: &FailoverGroup) -> Option<Matter> {
+fn find_unfit_site(group: &FailoverGroup) -> Option<Problem> {
     let status = group.status.as_ref().filter(|status| status.arbiter.is_some() && status.holder.is_some())?;
     let member = status.members.iter().find(|member| !member.fit)?;
     Some(describe_group(
@@ -328,7 +343,7 @@ fn find_unfit_site(group: &FailoverGroup) -> Option<Matter> {
     ))
 }
 
-fn find_uninstall(group: &FailoverGroup) -> Option<Matter> {
+fn find_uninstall(group: &FailoverGroup) -> Option<Problem> {
     let ready = ConditionType::Ready.find(&group.status.as_ref()?.conditions);
     let ready = ready.filter(|ready| ready.reason == ConditionReason::Uninstalled.name())?;
     let (namespace, name) = names(&group.metadata);
@@ -340,7 +355,7 @@ fn find_uninstall(group: &FailoverGroup) -> Option<Matter> {
         ..Account::new(format!("failover group {namespace}/{name} stops signing at its next restart"))
     };
     let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
-    Some(Matter::new((look_of(&account), &ready.reason), subject, &group.spec.network, account))
+    Some(Problem::new((find_shown_health(&account), &ready.reason), subject, &group.spec.network, account))
 }
 
 /// The health of a pod that a policy selects, by its status alone, and why.
@@ -362,11 +377,11 @@ pub fn infer_health<'a>(policy: &'a NodeHealthPolicy, pod: &str) -> (&'a str, &'
     }
 }
 
-const fn look_of(account: &Account) -> Look {
+const fn find_shown_health(account: &Account) -> ShownHealth {
     match account.attention {
-        Attention::Now => Look::Unhealthy,
-        Attention::Later => Look::Suspect,
-        Attention::None => Look::Repairing,
+        Attention::Now => ShownHealth::Unhealthy,
+        Attention::Later => ShownHealth::Suspect,
+        Attention::None => ShownHealth::Repairing,
     }
 }
 

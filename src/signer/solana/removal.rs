@@ -12,14 +12,14 @@ fn may_be_starting(killed_at: Option<u64>, now: u64) -> bool {
 
 impl Supervisor<'_> {
     /// The final vote state, once it is certain that the validator no longer votes with the identity.
-    pub(super) async fn leave(
+    pub(super) async fn remove_identity(
         &mut self,
-        quiet: &mut Option<(Files, u64)>,
-        late: bool,
+        unchanged_since: &mut Option<(Files, u64)>,
+        is_overdue: bool,
         now: u64,
     ) -> Result<Option<Files>, String> {
         let seen = match self.admin.remove_voters().await {
-            Ok(seen) if self.has_it(&seen) => {
+            Ok(seen) if self.has_staked_identity(&seen) => {
                 self.killed_at = None;
                 self.admin.set_identity(&self.options.unstaked, false).await
             }
@@ -28,26 +28,28 @@ impl Supervisor<'_> {
         let seen = match seen {
             Ok(seen) => seen,
             Err(error) => {
-                *quiet = None;
+                *unchanged_since = None;
                 // The next process of the validator starts without the identity, and answers only after minutes.
-                return Err(if late && !may_be_starting(self.killed_at, now) {
-                    self.end(&error.to_string(), now)
+                return Err(if is_overdue && !may_be_starting(self.killed_at, now) {
+                    self.kill_validator(&error.to_string(), now)
                 } else {
                     error.to_string()
                 });
             }
         };
-        if self.has_it(&seen) {
-            *quiet = None;
+        if self.has_staked_identity(&seen) {
+            *unchanged_since = None;
             let still = "the validator still has the staked identity";
-            return Err(if late { self.end(still, now) } else { still.into() });
+            return Err(if is_overdue { self.kill_validator(still, now) } else { still.into() });
         }
         if self.unexpected_identity {
             return Err(Self::UNEXPECTED_IDENTITY.into());
         }
         if self.unanswered && self.asked.as_ref() == Some(&seen.born) {
             // It may still carry out that request.
-            return Err(self.end("the validator has not answered the request to set the staked identity", now));
+            return Err(
+                self.kill_validator("the validator has not answered the request to set the staked identity", now)
+            );
         }
         let files = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
         let last = self.memory.last_vote(&files)?;
@@ -60,7 +62,7 @@ impl Supervisor<'_> {
             ));
         }
         self.last = last;
-        match quiet {
+        match unchanged_since {
             // A vote in progress may still be written, so the files must stay unchanged for a while.
             Some((same, since)) if *same == files => {
                 if now.saturating_sub(*since) < self.options.settle {
@@ -68,7 +70,7 @@ impl Supervisor<'_> {
                 }
             }
             _ => {
-                *quiet = Some((files, now));
+                *unchanged_since = Some((files, now));
                 return Ok(None);
             }
         }
@@ -78,7 +80,7 @@ impl Supervisor<'_> {
     }
 
     /// Kills the validator, and returns a message with the reason and the result.
-    fn end(&mut self, why: &str, now: u64) -> String {
+    fn kill_validator(&mut self, why: &str, now: u64) -> String {
         let program = &self.options.program;
         match processes(program) {
             Ok(running) if running.is_empty() => format!(
