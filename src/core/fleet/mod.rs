@@ -40,6 +40,7 @@ use crate::{
 mod admission;
 mod answers;
 mod attesting;
+mod chain_facts;
 mod chain_pods;
 mod claims;
 mod disks;
