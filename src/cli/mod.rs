@@ -155,8 +155,7 @@ enum Command {
     Version(version::Args),
     /// Print the script that completes commands and flags in a shell
     Completion(completion::Args),
-    /// End remediations in progress before an uninstall; run by the chart
-    #[command(hide = true)]
+    /// End remediations and alerts before an uninstall; the chart runs this by itself
     Retire(retire::Args),
 }
 

@@ -78,13 +78,16 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
 /// A client of Charon has only a share of its keys, and Horcrux serves several nodes at once.
 pub(crate) fn fit_to_signer<'a>(
     protection: &mut Vec<Protection>,
+    component: &Component<'_>,
     mut needed: impl Iterator<Item = &'a Component<'a>>,
 ) {
     let is_of_a_quorum = |signer: &Component<'_>| {
         let work = signer.guess.client.and_then(|client| client.work.as_ref());
         signer.role.value == Role::Signer && work.is_some_and(|work| work.quorum.is_some())
     };
-    if needed.any(is_of_a_quorum) {
+    // Its Charon may run where `discover` does not look.
+    let is_distributed = component.container.settings.find_enabled(&["distributed"]).is_some();
+    if is_distributed || needed.any(is_of_a_quorum) {
         protection.retain(|of| ![Step::Failover.name(), Step::Standby.name()].contains(&of.step.as_str()));
     }
 }

@@ -154,7 +154,7 @@ pub fn propose(
         let (object, counts) = (&objects[&chains[at]], (network.nodes, observers));
         let protection =
             &mut predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
-        fit_to_signer(protection, own_pairs.iter().map(|pair| &components[pair.needed]));
+        fit_to_signer(protection, component, own_pairs.iter().map(|pair| &components[pair.needed]));
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
         advice.changes.extend(gaps.into_iter().chain(describe_unread_network(component, network, &chains[at])));

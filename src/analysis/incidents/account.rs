@@ -113,6 +113,7 @@ impl Account {
             let (step, is_own) = (Step::of(&entry.spec.action), status.replicas.contains(&entry.spec.target.slot));
             // The target of a switch is the node that works.
             let is_related = if step == Step::SwitchUpstream { !is_own } else { is_own && step != Step::Pull };
+            let is_planned = matches!(step, Step::Rollout | Step::Upgrade);
             if is_related && (created(entry) >= since || !entry.phase().is_final()) {
                 account.done.push(TakenStep::of(entry));
                 // The status is not written again when a step that was proposed has begun.
@@ -124,7 +125,7 @@ impl Account {
                     let next::Next { text, at, .. } = next::Next::of_open_step(entry);
                     (account.next, account.next_at) = (text, at);
                 }
-            } else if is_own && step.disrupts() && entry.phase() == Phase::Succeeded {
+            } else if is_own && step.disrupts() && !is_planned && entry.phase() == Phase::Succeeded {
                 let repair = (changed(entry), step.spec().words.noun);
                 earlier = earlier.max(Some(repair).filter(|(at, _)| at.duration_until(since) < RECENT));
             }

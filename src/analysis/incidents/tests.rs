@@ -15,6 +15,9 @@ fn step(pod: &str, action: &str, (began, at): (i64, i64), phase: &str) -> NodeRe
     let settings = match action {
         "restart" => json!({"method": "Eviction", "within": "10m", "clear": "10s"}),
         "reroute" => json!({"within": "10s"}),
+        "rollout" => {
+            json!({"revision": "2", "from": "a", "to": "b", "method": "Eviction", "within": "10m", "clear": "10s"})
+        }
         _ => json!({}),
     };
     serde_json::from_value(json!({
@@ -154,6 +157,15 @@ fn account_has_its_five_parts_and_only_the_steps_of_its_incident() {
         "What to do: it can wait for working hours: read its log",
     ];
     assert_eq!(text.lines().collect::<Vec<_>>(), expected);
+}
+
+#[test]
+fn only_an_earlier_repair_is_said_to_have_helped_for_a_time() {
+    for (action, is_repair) in [("restart", true), ("rollout", false)] {
+        let journal = [step("a", action, (-600, -400), "Succeeded")];
+        let account = Account::with_steps(&incident(&["a"], json!({})), &journal, &[]);
+        assert_eq!(account.context.contains("had repaired it"), is_repair, "{action}: {}", account.context);
+    }
 }
 
 #[test]

@@ -386,6 +386,14 @@ pub const GROUPS: &[Group] = &[
                 exit_codes: ["they were written", "", ERROR],
             },
             Topic {
+                name: "retire",
+                examples: &[(
+                    "Before an uninstall without Helm's hook",
+                    "mainstay retire --installation mainstay-system/mainstay",
+                )],
+                exit_codes: ["Mainstay can be removed", "", "it refused because of a failover group, or an error"],
+            },
+            Topic {
                 name: "notify",
                 examples: &[(
                     "Send a test alert to the sink `oncall`",

@@ -44,7 +44,13 @@ async fn help_has_groups_examples_and_exit_codes() {
         "--context",
     ]
     .map(|words| help.find(words).unwrap_or_else(|| panic!("{words}: {help}")));
-    assert!(places.is_sorted() && !help.contains("retire") && !help.contains('\u{1b}'), "{help}");
+    assert!(
+        places.is_sorted()
+            && help.contains("\n  retire ")
+            && !help.contains("\n  keep ")
+            && !help.contains('\u{1b}'),
+        "{help}"
+    );
     for line in ["status -h", "help status", "notify test --help"] {
         cli.run_line(line).await.assert_prints(0, "\nExit codes:\n  0  ").assert_prints(0, "\nExamples:\n  # ");
     }

@@ -50,6 +50,12 @@ fn advice_is_a_group_a_standby_or_nothing() {
         (vec![signer], "signer", [false, false]),
         (vec![client("--importKeystores /keys")], "client", [true, false]),
         (vec![client("--externalSigner.url http://signer:9000 --externalSigner.fetch")], "client", [false, true]),
+        (
+            vec![client("--externalSigner.url http://signer:9000 --externalSigner.fetch --distributed")],
+            "client",
+            [false, false],
+        ),
+        (vec![client("--importKeystores /keys --distributed")], "client", [false, false]),
     ] {
         let policy = read_policy(&objects, name);
         assert_eq!(

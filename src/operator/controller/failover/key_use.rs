@@ -200,9 +200,10 @@ fn full_name(pod: &PodView) -> String {
 
 /// A member's node takes another key mostly with a new template.
 fn describe_release(pod: &PodView) -> Option<String> {
-    let node =
-        pod.details.containers.iter().find(|container| !container.is_sidecar && !container.ports.is_empty())?;
-    Some(format!(" with revision {} and {}", pod.revision()?, node.image))
+    // A member may have no policy that says which container is the node.
+    let servers = pod.details.containers.iter().filter(|of| !of.is_sidecar && !of.ports.is_empty());
+    let images: Vec<_> = servers.map(|container| &*container.image).collect();
+    Some(format!(" with revision {} and {}", pod.revision()?, images.join(", "))).filter(|_| !images.is_empty())
 }
 
 /// The watched validators outside of all groups whose keys are unknown: one that is down may come back with this key.
