@@ -11,10 +11,28 @@ use mainstay_resources::policy::Role;
 use serde_json::{Value, json};
 
 use super::{History, Referee};
-use crate::drill::{SECOND, fault::Fault, fleet::Fleet, format::Repair, node::Work, report::Promise, text};
+use crate::drill::{
+    SECOND,
+    fault::Fault,
+    fleet::Fleet,
+    format::{Repair, Workload},
+    node::Work,
+    report::Promise,
+    text,
+};
 
 /// A validator that has missed less than this loses more by a restart.
 const SHORT_MISS: u64 = 30 * SECOND;
+
+/// A validator client with a remote signer, whose policy says that the slashing protection is shared.
+fn has_no_keys(workload: &Workload) -> bool {
+    let has_flag = |parts: &[&str]| {
+        workload.args.iter().any(|flag| parts.iter().any(|part| flag.to_lowercase().contains(part)))
+    };
+    workload.policy.get("sharedSlashingProtection") == Some(&json!(true))
+        && has_flag(&["signer"])
+        && !has_flag(&["keystore", "-keys=", "mnemonic", "keymanager", "config"])
+}
 
 impl Referee<'_> {
     /// Mainstay has removed the pod `uid` of this node. `needed`: for each node, whether its restart is a part of what ends a
@@ -73,14 +91,7 @@ impl Referee<'_> {
         let may_keep_its_state = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
             of.role == Role::Validator && of.step("resync").is_some_and(|step| step["keepSigningState"] == true)
         });
-        let has_no_keys = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
-            let has_flag = |parts: &[&str]| {
-                of.args.iter().any(|flag| parts.iter().any(|part| flag.to_lowercase().contains(part)))
-            };
-            of.policy.get("sharedSlashingProtection") == Some(&json!(true))
-                && has_flag(&["signer"])
-                && !has_flag(&["keystore", "-keys=", "mnemonic", "keymanager", "config"])
-        });
+        let has_no_keys = node.workload.is_some_and(|of| has_no_keys(&self.drill.workloads[of]));
         let may_sign_on =
             if repair == Repair::Move { has_no_keys } else { repair == Repair::Restore && may_keep_its_state };
         let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
@@ -198,6 +209,27 @@ impl Referee<'_> {
                 fleet.nodes[index].name
             );
             self.break_promise(Promise::NoHarm, now, how);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_declared_client_of_a_remote_signer_may_be_moved() {
+        let remote = "--externalSigner.url=http://signer";
+        for (args, is_declared, expected) in [
+            (vec![remote], true, true),
+            (vec![remote], false, false),
+            (vec![], true, false),
+            (vec![remote, "--importKeystores=/keys"], true, false),
+            (vec![remote, "--rcConfig=/a.yaml"], true, false),
+        ] {
+            let workload =
+                json!({"name": "client", "args": args, "policy": {"sharedSlashingProtection": is_declared}});
+            assert_eq!(has_no_keys(&serde_json::from_value(workload).unwrap()), expected, "{args:?}");
         }
     }
 }
