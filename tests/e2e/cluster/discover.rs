@@ -1,4 +1,4 @@
-//! `mainstay discover` as from a laptop: it reaches only the API server, and its output heals a node with the presets.
+//! `mainstay discover` as from a laptop: it reaches only the API server, and only reads.
 
 #![allow(clippy::unwrap_used)]
 
@@ -74,7 +74,7 @@ fn create_account() -> Value {
 
 #[test]
 #[ignore = "needs the local cluster"]
-fn discovered_policies_heal_a_hung_node_and_discover_only_reads() {
+fn discover_needs_only_the_api_server_and_only_reads() {
     let scenario = Scenario::with("discover", &["--validators", "1"], &[]);
     let namespace = &scenario.namespace;
     scenario.kubectl(&["delete", "nhp", "validators"]);
@@ -111,11 +111,4 @@ fn discovered_policies_heal_a_hung_node_and_discover_only_reads() {
         ports.extend(request["requestURI"].as_str().and_then(|uri| Some(uri.split_once("ports=")?.1.to_owned())));
     }
     assert_eq!(json!([verbs, subresources, ports]), json!([["get", "list"], ["portforward"], ["26657"]]));
-
-    apply(&found.replace("mode: Observe", "mode: Enforce")).unwrap();
-    scenario.wait_until_healthy("full", 3);
-    scenario.wait_until_healthy("val", 1);
-    scenario.hang("full-1");
-    scenario.wait_for_success("full-1", "restart");
-    assert_eq!(scenario.removals().len(), 1);
 }

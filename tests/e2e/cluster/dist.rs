@@ -11,7 +11,7 @@ use std::{
 
 use mainstay_test_support::{
     cluster::{
-        control::{cluster, get, helm, kubectl, run, wait_for_rollout},
+        control::{cluster, get, helm, kubectl, remediations, run, wait_for_rollout},
         scenario::Scenario,
     },
     ports::free_port,
@@ -20,7 +20,7 @@ use mainstay_test_support::{
 use serde_json::Value;
 use tempfile::TempDir;
 
-use super::smoke::{CHAIN, check_healing_of_hung_node};
+use super::CHAIN;
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const ARCH: &str = if cfg!(target_arch = "aarch64") { "arm64" } else { "amd64" };
@@ -163,4 +163,29 @@ fn plain_manifest_heals_a_node_and_its_uninstall_keeps_the_policies() {
     kept.extend(definitions());
     assert_eq!(left.lines().collect::<Vec<_>>(), kept);
     assert_eq!(get(&["-n", &scenario.namespace, "nhp", "full-nodes"])["spec"]["mode"], "Enforce");
+}
+
+/// Hangs a full node, and checks that it alone is restarted, once.
+fn check_healing_of_hung_node(scenario: &Scenario) {
+    scenario.enforce_on_full_nodes("{minHealthy: 51%, warmUp: 5s}");
+    let uid = |pod: &str| get(&["-n", &scenario.namespace, "pod", pod])["metadata"]["uid"].clone();
+    let pods = ["full-0", "full-1", "full-2", "val-0"];
+    let before = pods.map(uid);
+    assert!(before.iter().all(Value::is_string), "{before:?}");
+
+    scenario.hang("full-1");
+    scenario.wait_until_healed("full-1");
+
+    let removed: Vec<_> = scenario.removals().into_iter().map(|(pod, _)| pod).collect();
+    assert_eq!(removed, ["full-1"], "the removals in the API server's audit log");
+    let replaced: Vec<_> = pods.into_iter().zip(&before).filter(|(pod, old)| uid(pod) != **old).collect();
+    assert_eq!(replaced, [("full-1", &before[1])]);
+    let [remediation] = &remediations(&scenario.namespace)[..] else { panic!("not exactly one remediation") };
+    assert_eq!(remediation["spec"]["target"]["uid"], before[1]);
+    assert!(remediation["spec"]["action"]["restart"].is_object(), "{remediation}");
+    let timeline = remediation["status"]["timeline"].as_array().expect("a timeline");
+    assert!(timeline.iter().any(|entry| entry["phase"] == "Verifying"), "{remediation}");
+    scenario.wait_until_healthy("full-nodes", 3);
+    assert_eq!(scenario.concurrency_locks(), 0);
+    assert_eq!(scenario.forbidden(), Vec::<String>::new());
 }

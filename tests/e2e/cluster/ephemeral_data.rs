@@ -8,7 +8,7 @@ use mainstay_test_support::cluster::{
 };
 use serde_json::json;
 
-use super::{sink::Sink, smoke::CHAIN};
+use super::{CHAIN, sink::Sink};
 
 const POD: &str = "full-1";
 

@@ -14,6 +14,8 @@ mod readiness;
 mod removals;
 mod reroute;
 pub mod sink;
-mod smoke;
 mod stalled_node;
 pub mod upgrades;
+
+/// One validator beside the three full nodes.
+const CHAIN: &[&str] = &["--validators", "1"];

@@ -1,4 +1,4 @@
-//! A released version and this one take over from each other in the middle of a remediation and of a failover.
+//! A released version and this one take over from each other in the middle of a remediation, a page and a failover.
 //!
 //! `MAINSTAY_RELEASED` is a folder with the binary `mainstay-COMMIT` of each release.
 
@@ -20,21 +20,26 @@ use axum::{
 };
 use mainstay_demo::serve_node;
 use mainstay_signing::{Phase, Record};
-use mainstay_test_support::requests::{create, delete_by_force, get, patch, wait_for_object};
+use mainstay_test_support::{
+    requests::{create, delete_by_force, get, patch, wait_for_object},
+    wait::until,
+};
 use serde_json::{Value, json};
-use tokio::net::TcpListener;
+use tokio::{net::TcpListener, time::sleep};
 
 use crate::api_server::fixtures::{
     installation::{free_lease, install, install_emergency_stop},
     manifests::{self, merge},
     operator::Flags,
     orders::INIT,
-    pods::{self, run_pod, set_ready},
+    pods::{self, ALERTING_POLICY, run_pod, run_pods_with_alerts, set_ready},
     server::ApiServer,
     signing_group::SigningGroup,
+    webhook::Webhook,
 };
 
 const PODS: &str = "/api/v1/namespaces/default/pods";
+const ALERTS: &str = "/api/v1/namespaces/mainstay-system/configmaps/mainstay-alerts";
 const LEDGER: &str = "/apis/mainstay.dev/v1alpha1/networkledgers/hub";
 const POLICY: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthpolicies/full";
 const REMEDIATIONS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/noderemediations";
@@ -85,6 +90,52 @@ async fn failover_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
     switch_versions_during_failovers("57902fcf").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn open_page_keeps_its_key_across_an_upgrade_from_57902fcf_and_a_rollback() {
+    let server = ApiServer::real().await;
+    let admin = &server.client;
+    install(admin).await;
+    install_emergency_stop(admin).await;
+    let alerts = json!({"name": "mainstay-alerts", "namespace": "mainstay-system"});
+    create(admin, &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": alerts})).await;
+    create(admin, &manifests::network()).await;
+    let (pods, webhook) = (run_pods_with_alerts(admin, "hub", &["oncall"]).await, Webhook::start(&server).await);
+    let (binary, config) =
+        (released_binary("57902fcf"), json!({"sinks": {"oncall": {"webhook": {"url": webhook.url}}}}));
+    let [released, this] = versions(&binary, false).map(|flags| Flags { config: Some(&config), ..flags });
+    let list_pages = |state: &str| {
+        let pages = webhook.bodies().into_iter().filter(|of| of["severity"] == "page" && of["state"] == state);
+        pages.map(|page| page["dedupeKey"].to_string()).collect::<Vec<_>>()
+    };
+    let mut operator = server.start_operator_with(released);
+    for (index, next) in [this, released].into_iter().enumerate() {
+        wait_for_object(admin, "all pods are healthy", ALERTING_POLICY, |policy| {
+            policy["status"]["counts"]["healthy"] == 3
+        })
+        .await;
+        let before = list_pages("firing").len();
+        set_ready(admin, &pods[index], false).await;
+        until("the page", || list_pages("firing").len() > before).await;
+        let key = list_pages("firing").remove(before);
+        let is_stored = |map: &Value| map.to_string().contains(key.trim_matches('"'));
+        wait_for_object(admin, "the page is stored", ALERTS, is_stored).await;
+
+        drop(operator);
+        free_lease(admin).await;
+        operator = server.start_operator_with(next);
+        // Longer than the next version needs to judge the pod by itself.
+        sleep(Duration::from_secs(45)).await;
+        assert!(!list_pages("resolved").contains(&key), "{:#?}", webhook.bodies());
+        set_ready(admin, &pods[index], true).await;
+        until("the end of the page", || list_pages("resolved").contains(&key)).await;
+        let sent = list_pages("firing").split_off(before);
+        // The released version sends an active alert again when it begins to lead.
+        let may_repeat = next.program.is_some();
+        assert!(sent.iter().all(|of| *of == key) && (sent.len() == 1 || may_repeat), "{:#?}", webhook.bodies());
+    }
 }
 
 /// The flags of a released version, and those of this one.

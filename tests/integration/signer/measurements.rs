@@ -1,4 +1,4 @@
-//! The cost of a signer on this machine. Run it with `--release`; `AT_WORK=3600` adds an hour of requests.
+//! The cost of a signer on this machine. `make bench NAME=signer` runs it; `AT_WORK=3600` adds an hour of requests.
 
 use std::{
     env, fs,

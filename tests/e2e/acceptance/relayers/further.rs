@@ -1,4 +1,4 @@
-//! Only the suite `relayers` runs these, because they wait for up to half an hour.
+//! These run only by name, because they wait for up to half an hour.
 
 use std::{process::Command, thread::sleep, time::Duration};
 
@@ -27,19 +27,19 @@ fn wait_for_page(fleet: &Fleet, words: &str, most: Duration) -> Value {
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn dropped_packet_is_cleared_on_a_busy_channel() {
     assert_dropped_packet_is_cleared("hermes-busy", Setup::WithoutClearing, true);
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn dropped_packet_is_cleared_without_metrics() {
     assert_dropped_packet_is_cleared("hermes-no-metrics", Setup::WithoutClearingAndMetrics, false);
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn restart_delivers_a_packet_whose_clearing_is_refused() {
     let (fleet, sync) = Fleet::start("hermes-refuses", Setup::WithoutClearing);
     let (scenario, relayer) = (&fleet.scenario, fleet.relayer_pod());
@@ -53,7 +53,7 @@ fn restart_delivers_a_packet_whose_clearing_is_refused() {
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn hermes_relays_through_another_node_after_a_deletion() {
     let (fleet, sync) = Fleet::start("hermes-deleted", Setup::WithOwnNodes);
     let (scenario, connected, flow) = (&fleet.scenario, fleet.relayer_pod(), fleet.transfers.start_flow());
@@ -68,7 +68,7 @@ fn hermes_relays_through_another_node_after_a_deletion() {
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn empty_wallet_is_paged_and_gets_no_restart() {
     let (fleet, sync) = Fleet::start("hermes-wallet", Setup::Plain);
     fleet.wallet.drain(DESTINATION, "relayer", &fleet.account);
@@ -90,7 +90,7 @@ fn empty_wallet_is_paged_and_gets_no_restart() {
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn client_is_paged_before_its_expiry_and_an_expired_one_at_once() {
     let (fleet, sync) = Fleet::start("hermes-client", Setup::WithShortTrust);
     let scenario = &fleet.scenario;
@@ -110,7 +110,7 @@ fn client_is_paged_before_its_expiry_and_an_expired_one_at_once() {
 }
 
 #[test]
-#[ignore = "needs `make suite NAME=relayers`"]
+#[ignore = "needs `make acceptance NAME=relayers`"]
 fn idle_relayer_gets_the_printed_standby_and_no_step_page_or_warning() {
     let (fleet, sync) = Fleet::start("hermes-idle", Setup::WithoutStandby);
     let scenario = &fleet.scenario;

@@ -6,7 +6,6 @@
 
 mod conformance;
 mod escalation;
-mod first;
 pub mod frozen;
 mod group;
 mod keys;

@@ -42,7 +42,7 @@ pub fn signer_command(config: &Path, server: &Server, identity: &str, listen: &s
         "users": [{"name": "it", "user": {}}],
         "contexts": [{"name": "it", "context": {"cluster": "it", "user": "it"}}]});
     fs::write(config, text.to_string()).unwrap();
-    let program = env::var_os("MAINSTAY").unwrap_or_else(|| env!("CARGO_BIN_EXE_mainstay").into());
+    let program = env::var_os("MAINSTAY_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_mainstay").into());
     let mut command = Command::new(program);
     command.env("KUBECONFIG", config).env("NODE_NAME", "n1").env("POD_UID", POD).env("MAINSTAY_LOG", "info");
     command.args(["signer", "--identity", identity, "--member", "a", "--listen", listen, "--every", "100"]);
