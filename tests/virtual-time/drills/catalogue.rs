@@ -60,15 +60,16 @@ fn every_incident_ends_as_recorded_with_all_repairs_and_a_spare() {
 }
 
 #[test]
-fn readme_has_the_recorded_counts() {
-    let [readme, failures] = ["README.md", "tests/virtual-time/drills/known-failures.txt"]
-        .map(|file| fs::read_to_string(repository(file)).unwrap());
+fn readme_and_measurements_have_the_recorded_counts() {
+    let [readme, measurements, failures] =
+        ["README.md", "docs/measurements.md", "tests/virtual-time/drills/known-failures.txt"]
+            .map(|file| fs::read_to_string(repository(file)).unwrap());
     let incidents = list_incidents();
-    for (setup, title) in [
-        ("default-rights", "default rights"),
-        ("logs", "with logs"),
-        ("repairs", "all steps"),
-        ("spare", "a spare"),
+    for (setup, page, title) in [
+        ("logs", &readme, "the presets"),
+        ("repairs", &readme, "all steps"),
+        ("default-rights", &measurements, "without logs"),
+        ("spare", &measurements, "a spare"),
     ] {
         let recorded = read_record(setup);
         let count = |counts: &dyn Fn(&str) -> bool| {
@@ -82,8 +83,8 @@ fn readme_has_the_recorded_counts() {
         };
         let row = format!("| {outcomes} | {failed} |");
         assert!(
-            readme.lines().any(|line| line.contains(title) && line.ends_with(&row)),
-            "README lacks {title} {row}"
+            page.lines().any(|line| line.contains(title) && line.ends_with(&row)),
+            "the table of incidents lacks {title} {row}"
         );
     }
 }
