@@ -40,7 +40,8 @@ pub struct Remediation {
     /// Remove the pod from a lost or cordoned machine. Not for `Signer`; for `Validator` only with `sharedSlashingProtection`.
     /// It needs the chart's `move.enabled`.
     pub r#move: Option<Move>,
-    /// Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
+    /// Replace corrupt or hopelessly old data. For `FullNode`, `Sentry`, and a `Validator` whose signing state is kept. It
+    /// needs the chart's `resync.enabled`.
     pub resync: Option<Resync>,
     /// Run a suspended `CronJob` of this namespace once, for example to resync or to restore a snapshot. Not for `Validator`
     /// and

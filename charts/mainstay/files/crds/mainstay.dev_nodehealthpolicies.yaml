@@ -1098,7 +1098,9 @@ spec:
                       message: 'within: between 10s and 168h'
                       rule: '!has(self.within) || !self.within.matches(''^[0-9]{1,6}(ms|s|m|h)$'') || (duration(self.within) >= duration(''10s'') && duration(self.within) <= duration(''168h''))'
                   resync:
-                    description: Replace corrupt or hopelessly old data. Only for `FullNode` and `Sentry`. It needs the chart's `resync.enabled`.
+                    description: |-
+                      Replace corrupt or hopelessly old data. For `FullNode`, `Sentry`, and a `Validator` whose signing state is kept. It
+                      needs the chart's `resync.enabled`.
                     properties:
                       causes:
                         description: 'The causes that lead to it. Default: `DataCorrupt`, `WrongState` and `Behind`.'
