@@ -100,7 +100,8 @@ impl Site {
         run_pod(client, &pod, format!("{}:26657", host.pod_address).parse().unwrap()).await;
 
         fs::copy(&chain.key_file, folder.join("priv_validator_key.json")).unwrap();
-        let mut arguments = self.list_arguments(&pod["spec"]["initContainers"][1]);
+        let mut containers = pod["spec"]["initContainers"].as_array().unwrap().iter();
+        let mut arguments = self.list_arguments(containers.find(|of| of["name"] == "signer").unwrap());
         let mut signer = host.enter(self.released_signer.as_deref().unwrap_or(Path::new(MAINSTAY)));
         signer
             .env_clear()
