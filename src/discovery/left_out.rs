@@ -61,7 +61,7 @@ fn explain(workload: &Workload) -> (u8, String) {
     {
         (0, "it may hold keys, and Mainstay does not know its software")
     } else if containers().all(Container::is_no_node) {
-        (4, "by its name, it only works beside nodes")
+        (4, "by its name, it is a helper and no node")
     } else if has_rpc && workload.pods.is_empty() {
         (1, "its software is not known: run discover on the cluster, which asks its port")
     } else if has_rpc || containers().any(Container::has_peer_port) {

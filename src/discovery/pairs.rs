@@ -164,7 +164,7 @@ pub(crate) fn describe_missing_partner(
         _ => return None,
     };
     Some(format!(
-        "its {missing} was not found, whose faults would restart it: if that runs in its namespace, name its policy in `needs`"
+        "its {missing} was not found in its namespace, so a fault of that may cost it a restart: if it does run there, name its policy in `needs`"
     ))
 }
 

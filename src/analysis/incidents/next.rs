@@ -30,6 +30,8 @@ const PASSING: [Guard; 7] = [
     Guard::Rerouted,
 ];
 
+const SILENT: &str = "preset/silent";
+
 /// The claims, limits and machines of a failing pod are read within this time (milliseconds).
 const INSPECTED_WITHIN: u64 = 180_000;
 
@@ -225,7 +227,11 @@ impl Situation<'_> {
         }
         let fires_at = breaches().filter_map(|finding| {
             match self.policy.rules.iter().find(|rule| rule.name == finding.rule)?.trigger {
-                Trigger::For(hold) => Some(finding.breach_since.plus(hold)),
+                Trigger::For(hold) => {
+                    let at = finding.breach_since.plus(hold);
+                    let short = target.hang_wait.filter(|_| finding.rule == SILENT);
+                    Some(short.map_or(at, |wait| at.min(finding.breach_since.after(wait))))
+                }
                 Trigger::Samples { .. } => None,
             }
         });
@@ -245,8 +251,16 @@ impl Situation<'_> {
             (step.spec().words.noun, if step == Step::Reroute { leaves_at } else { fires_at.min() });
         let mut forbidden = self.progress.outlook.iter().flat_map(|outlook| &outlook.forbidden);
         let order = forbidden.find(|(of, order)| *of == step && (order.until.is_none() || order.until > due_at));
+        let may_prove_a_hang = target.hang_wait.is_none()
+            && !self.policy.serves_clients()
+            && breaches().any(|finding| finding.rule == SILENT);
         let (activity, text, at) = match order {
             Some((_, order)) => (Activity::Blocked, format!("the {noun} is blocked: {}", order.why), order.until),
+            None if may_prove_a_hang => (
+                Activity::Waiting,
+                format!("the {noun} follows if the fault lasts, and may come sooner for a hang"),
+                due_at,
+            ),
             None => (Activity::Waiting, format!("the {noun} follows if the fault lasts"), due_at),
         };
         Next { at: at.and_then(|at| self.time_of(at)), ..Next::new(activity, text) }

@@ -130,7 +130,9 @@ const fn advise_for_any_pod(cause: Cause) -> &'static str {
         Cause::ChainHalted => "follow the announcements of the chain; a restart does not help",
         Cause::Key => "before it signs again, check its key, its signing state, and where else the key runs",
         Cause::Wallet => "fund the wallet",
-        Cause::Configuration => "correct the settings of the pod, or the telemetry of the policy",
+        Cause::Configuration => {
+            "correct the setting that the cause names, or undo the last change of the pod or its policy"
+        }
         Cause::Unknown => "read the pod's log and events",
     }
 }

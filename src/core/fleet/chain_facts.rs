@@ -71,13 +71,13 @@ pub(super) fn joined(
     let facts = policy.joins.iter().map(|name| {
         let head = networks.get(name).and_then(|entry| entry.chain.head());
         let patience = networks.get(name).map_or(0, |entry| (5 * entry.plan.block_time).max(15_000));
+        let risen_at = networks.get(name).and_then(|network| find_last_rise(head, network, rises, now));
         JoinedFacts {
             network: name.clone(),
             known: head.is_some(),
-            moves: networks
-                .get(name)
-                .and_then(|network| find_last_rise(head, network, rises, now))
-                .is_some_and(|at| now.since(at) <= patience && Some(at) > breach),
+            moves: risen_at.is_some_and(|at| now.since(at) <= patience && Some(at) > breach),
+            has_halted: risen_at.is_some_and(|at| at > Mono(0) && now.since(at) > patience)
+                || networks.get(name).is_some_and(|network| network.chain.stalled_since(now).is_some()),
             healing: false,
         }
     });
@@ -138,6 +138,7 @@ mod tests {
             let target = &fleet.snapshot(&key("relayer"), at(28), Server(0)).unwrap().targets[0];
             assert_eq!(target.facts.health.kind, HealthState::Unhealthy);
             assert_eq!((target.joined[0].known, target.joined[0].moves), (true, moves));
+            assert!(!target.joined[0].has_halted, "its next block is not late yet");
         }
     }
 }

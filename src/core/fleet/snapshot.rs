@@ -215,6 +215,7 @@ impl<'a> SnapshotSource<'a> {
             owes_attestation: matches!(state.work.role, RoleWork::Validator(work) if work.owes_attestation),
             overtaken_at: state.latest_values.heads.overtaken_at(),
             lost_time: state.work.verdict.find_proven_loss(),
+            hang_wait: state.work.short_waits.hang,
             is_stopped_sequencer: target.is_sequencer() && state.work.sequencing.is_stopped(),
             live: cached(&target.pod, at.server),
             chain: chain_facts(fleet, network, entry, target, &upgrade, &self.rises, now),

@@ -39,7 +39,9 @@ pub(super) fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Obs
     let health = target.state.health();
     let pod = target.pod.name.clone();
     let rose = !awaits_first_block(&entry.policy, target);
-    match (health.kind, target.state.healthy_since()) {
+    let with_low_funds =
+        target.state.works_with_low_funds_since().map(|since| (HealthState::Healthy, Some(since)));
+    match with_low_funds.unwrap_or((health.kind, target.state.healthy_since())) {
         (HealthState::Healthy, _) if awaits_first_attestation(entry, target, now) => {
             Observation::NotYet(format!("{pod}: it has not attested yet"))
         }

@@ -128,6 +128,8 @@ impl TargetHealth {
             OF_ONE_CHAIN.contains(&finding.rule.as_str())
                 || (has_no_funds && finding.signal == Some(Signal::RelayBacklogAge))
         };
-        self.kind == HealthState::Unhealthy && self.critical().all(is_for_the_owner)
+        matches!(self.kind, HealthState::Suspect | HealthState::Unhealthy)
+            && self.critical().next().is_some()
+            && self.critical().all(is_for_the_owner)
     }
 }

@@ -193,6 +193,16 @@ impl TargetState {
         })
     }
 
+    /// Since when it does its work with a wallet that runs low. No step can end that, so none waits for it.
+    pub fn works_with_low_funds_since(&self) -> Option<Mono> {
+        let works = self.health.kind != HealthState::Healthy
+            && self.health.critical().all(|finding| finding.rule == "preset/poor")
+            && self.latest_values.last_known(Signal::WalletRunway).all(|last| last.micros > 0)
+            && self.find_blind_rule().is_none()
+            && self.missing_work.is_none();
+        self.sound_since().filter(|_| works)
+    }
+
     /// The current reading of a signal. Derived signals are computed, and an unconfirmed missing answer is unknown.
     pub fn read(&self, signal: Signal, view: &NetworkView, now: Mono) -> Reading {
         super::rule::read(signal, &self.latest_values, view, now)

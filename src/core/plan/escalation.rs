@@ -55,9 +55,12 @@ pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
             ))
         })
         .or_else(|| {
-            Blocked::because(
-                "the last restart changed nothing, and another would only discard what the node has done",
-            )
+            let has_helped = !facts.target.restart_has_failed && facts.target.past.work_since_restart > Some(0);
+            Blocked::because(if has_helped {
+                "it has failed again soon after its last restart, and its new pod has not worked yet"
+            } else {
+                "the last restart changed nothing, and another would only discard what the node has done"
+            })
             .filter(|_| only_if_helped && in_vain)
         })
         .or_else(|| has_returned_at_once(facts))

@@ -166,9 +166,7 @@ fn unapproved(approval: Approval) -> Option<(Guard, String)> {
 
 fn announce(doubt: Doubt) -> (State, Effect) {
     let (reason, message) = match doubt {
-        Doubt::None => {
-            (RemediationReason::Seated, "the concurrency lock is taken; a last check precedes the step")
-        }
+        Doubt::None => (RemediationReason::Seated, "this step has the concurrency lock; a last check precedes it"),
         Doubt::Announced | Doubt::Inherited => {
             (RemediationReason::Resumed, "taken over from a process that had announced the step")
         }

@@ -53,6 +53,8 @@ pub struct TargetSnapshot {
     pub overtaken_at: Option<Mono>,
     /// What its present fault has cost.
     pub lost_time: std::time::Duration,
+    /// What a proven hang waits instead of the `for` of its rule.
+    pub hang_wait: Option<std::time::Duration>,
     pub is_stopped_sequencer: bool,
     pub peers: Option<u64>,
     /// In millionths.

@@ -255,10 +255,15 @@ pub struct ChainFacts {
 /// Another network that a relayer or an oracle depends on.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct JoinedFacts {
     pub network: String,
     pub known: bool,
+    /// Whether it makes blocks, and has made one since the problem began.
     pub moves: bool,
+    /// Whether it is seen to stand. A chain whose next block is only awaited has not halted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_halted: bool,
     /// Whether a node of it is being restarted.
     #[serde(default)]
     pub healing: bool,

@@ -198,7 +198,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
             Diagnosis::new(Cause::Partner, signal.describe(&offline))
         };
     }
-    if let Some(joined) = case.target.joined.iter().find(|joined| joined.known && !joined.moves) {
+    if let Some(joined) = case.target.joined.iter().find(|joined| joined.has_halted) {
         let evidence = format!("network {}, which it needs, makes no blocks", joined.network);
         return Diagnosis::new(Cause::Upstream, evidence);
     }

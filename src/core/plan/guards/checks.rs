@@ -206,7 +206,11 @@ pub(crate) fn network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
 /// A relayer that starts while one of its chains is unreachable gives up that chain, or exits.
 pub(crate) fn joined_network_stalled(facts: &Facts<'_>) -> Option<Blocked> {
     let away = facts.joined.iter().find(|joined| !joined.known || !joined.moves)?;
-    let what = if away.known { "makes no blocks" } else { "has no known head, or is in another shard" };
+    let what = match (away.known, away.has_halted) {
+        (true, true) => "makes no blocks",
+        (true, false) => "has shown no new block since the problem began",
+        (false, _) => "has no known head, or is in another shard",
+    };
     Blocked::because(format!("network {}, which the target needs, {what}", away.network))
 }
 

@@ -35,6 +35,9 @@ fn restart_that_changed_nothing_is_repeated_only_if_the_policy_sets_attempts() {
     assert_eq!(super::step_of(&in_vain), Some(Step::Page));
     assert_eq!(super::step_of(&in_vain.clone().job()), Some(Step::Job));
     in_vain.clone().with(|given| given.target.never_healthy = false).is_restarted();
+    let has_helped = in_vain.clone().with(|given| given.target.past.work_since_restart = Some(150_000));
+    let blocked = crate::plan::escalation::restarts_exhausted(&has_helped.as_facts()).expect("no restart");
+    assert!(blocked.why.contains("has failed again"), "{}", blocked.why);
     in_vain
         .with(|given| given.policy.escalation.restart.as_mut().expect("a step").only_if_helped = false)
         .is_restarted();

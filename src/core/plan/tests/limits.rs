@@ -152,7 +152,8 @@ fn a_relayer_waits_while_its_node_is_remediated() {
     let locked =
         relayer().lock("cosmos", "rpc-nodes", "gaia-0-rpc").with(|given| given.network.max_concurrent = 2);
     locked.is_held_by(Guard::Dependency);
-    let joined = |healing| JoinedFacts { network: "osmosis".into(), known: true, moves: true, healing };
+    let joined =
+        |healing| JoinedFacts { network: "osmosis".into(), known: true, moves: true, has_halted: false, healing };
     relayer().with(|given| given.joined = vec![joined(false)]).is_restarted();
     relayer().with(|given| given.joined = vec![joined(true)]).is_held_by(Guard::Dependency);
     // For nodes, `maxConcurrent` limits this.

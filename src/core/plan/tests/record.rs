@@ -101,6 +101,7 @@ fn a_record_that_is_too_long_stays_empty() {
                 network: "x".repeat(200),
                 known: true,
                 moves: true,
+                has_halted: false,
                 healing: false
             };
             100

@@ -139,6 +139,56 @@ async fn restart_follows_a_clearing_in_vain_and_succeeds_only_with_the_delivery(
 }
 
 #[tokio::test(start_paused = true)]
+async fn restart_that_delivers_succeeds_although_the_wallet_runs_low() {
+    let relayer = Relayer::plain().await;
+    for _ in 0..20 {
+        let mut chains = relayer.chains.state();
+        chains.balance -= chains.balance / 200;
+        drop(chains);
+        sleep(MINUTE).await;
+    }
+    let targets = relayer.scenario.get("nodehealthpolicies", "hermes")["status"]["targets"].to_string();
+    assert!(targets.contains("its wallet lasts for") && targets.contains("Suspect"), "{targets}");
+    let sent_at = relayer.scenario.elapsed();
+    relayer.chains.state().send(0);
+    relayer.assert_step_after("restart", sent_at, 140..180).await;
+    sleep(30 * SECOND).await;
+    relayer.chains.state().relay();
+    sleep(2 * MINUTE).await;
+    let restart =
+        relayer.scenario.remediations(POD).into_iter().find(|of| of["spec"]["action"]["restart"].is_object());
+    assert_eq!(outcome(&restart.unwrap()).0, "Succeeded", "{}", relayer.scenario.describe());
+}
+
+#[tokio::test(start_paused = true)]
+async fn status_announces_the_restart_of_a_hang_for_its_short_wait() {
+    let relayer = Relayer::plain().await;
+    relayer.scenario.hang(POD);
+    let mut announced = Vec::new();
+    while relayer.scenario.steps(POD).is_empty() {
+        let incident = relayer.scenario.get("nodehealthpolicies", "hermes")["status"]["incidents"][0].clone();
+        let read = |field: &str| text(&incident[field]).parse::<jiff::Timestamp>().ok();
+        if let Some((since, at)) = read("since").zip(read("nextAt")) {
+            announced.push((at.duration_since(since).as_secs(), text(&incident["next"]).to_owned()));
+        }
+        sleep(SECOND).await;
+    }
+    let is_true = |(seconds, next): &(i64, String)| *seconds <= 30 || next.contains("sooner for a hang");
+    assert!(!announced.is_empty() && announced.iter().all(is_true), "{announced:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn chain_that_makes_blocks_is_never_the_cause() {
+    let relayer = Relayer::plain().await;
+    relayer.chains.state().send(0);
+    for _ in 0..300 {
+        sleep(SECOND).await;
+        let status = relayer.scenario.get("nodehealthpolicies", "hermes")["status"].to_string();
+        assert!(!status.contains("makes no blocks"), "{status}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn packet_that_no_step_delivers_is_paged_once_and_given_up_after_an_hour_of_other_traffic() {
     let relayer = Relayer::plain().await;
     relayer.start_traffic();
