@@ -142,9 +142,8 @@ async fn restart_follows_a_clearing_in_vain_and_succeeds_only_with_the_delivery(
 async fn restart_that_delivers_succeeds_although_the_wallet_runs_low() {
     let relayer = Relayer::plain().await;
     for _ in 0..20 {
-        let mut chains = relayer.chains.state();
-        chains.balance -= chains.balance / 200;
-        drop(chains);
+        let balance = relayer.chains.state().balance;
+        relayer.chains.state().balance = balance - balance / 200;
         sleep(MINUTE).await;
     }
     let targets = relayer.scenario.get("nodehealthpolicies", "hermes")["status"]["targets"].to_string();
