@@ -110,5 +110,6 @@ fn discover_needs_only_the_api_server_and_only_reads() {
         subresources.extend(request["objectRef"]["subresource"].as_str().map(str::to_owned));
         ports.extend(request["requestURI"].as_str().and_then(|uri| Some(uri.split_once("ports=")?.1.to_owned())));
     }
-    assert_eq!(json!([verbs, subresources, ports]), json!([["get", "list"], ["portforward"], ["26657"]]));
+    // The REST API and the RPC, and neither the peers' nor the signer's port.
+    assert_eq!(json!([verbs, subresources, ports]), json!([["get", "list"], ["portforward"], ["1317", "26657"]]));
 }
