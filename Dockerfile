@@ -5,7 +5,7 @@
 # Each platform is built natively or under emulation: slower than a cross compiler, but without additional configuration.
 # `make image` and `make dist` pack the same binary without a container engine.
 
-FROM rust:1.95-slim-trixie AS build
+FROM rust:1.100-slim-trixie AS build
 RUN apt-get update && apt-get install -y --no-install-recommends jq
 WORKDIR /src
 COPY . .

@@ -58,7 +58,7 @@ fn cost() -> Result<bool, Box<dyn Error>> {
         black_box(forest.score(&point)?);
         forest.update(&point)?;
     }
-    let (nanos, bytes) = (begun.elapsed().as_nanos() / 20_000, postcard::to_allocvec(&forest)?.len());
+    let (nanos, bytes) = (begun.elapsed().as_nanos() / 20_000, postcard::to_vec(&forest)?.len());
     println!("Random Cut Forest, 30 trees of 256: {nanos} ns a sample, {bytes} bytes a series when serialized");
     Ok(holds)
 }

@@ -20,7 +20,7 @@ jobs:
       contents: read
     env:
       # As in the Dockerfile.
-      RUSTUP_TOOLCHAIN: "1.95"
+      RUSTUP_TOOLCHAIN: "1.100"
     steps:
       - uses: actions/checkout@v5
         with:

@@ -44,7 +44,7 @@ pub async fn connect(total: Option<Duration>) -> Result<Cluster, kube::Error> {
     };
     let proxy = proxy::choose_proxy(&config.cluster_url, own_proxy.as_deref(), |name| std::env::var(name).ok())?;
     config.proxy_url = None;
-    // kube 5.0.0 would repeat a refused request 15 times, for minutes; `Requests` repeats it within the deadline.
+    // kube 5.3.0 would repeat a refused request 15 times, for minutes; `Requests` repeats it within the deadline.
     config.default_retry = false;
     let namespace = config.default_namespace.clone();
     let url = config.cluster_url.to_string().trim_end_matches('/').to_owned();

@@ -144,7 +144,7 @@ fn word(
         return Err(ApproveError::OwnRequest(approver.to_owned()));
     }
     let uid = meta.uid.clone().unwrap_or_default();
-    let who = format!("{:x}", Sha256::digest(approver));
+    let who = base16ct::lower::encode_string(&Sha256::digest(approver));
     Ok(RemediationApproval {
         metadata: ObjectMeta {
             name: Some(format!("{name}.{}{}", if reject { "no-" } else { "" }, &who[..10])),

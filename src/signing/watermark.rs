@@ -215,7 +215,7 @@ impl TermWatermarks {
 
 /// A short name of a key, so that the watermarks of a thousand fit into one file.
 fn digest(key: &str) -> String {
-    format!("{:.16x}", Sha256::digest(key))
+    base16ct::lower::encode_string(&Sha256::digest(key)[..8])
 }
 
 fn read_file<T: DeserializeOwned>(carried: &Carried, name: &str) -> Option<T> {

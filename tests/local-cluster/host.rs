@@ -51,7 +51,7 @@ pub fn require(control_plane_only: bool, build: bool) -> Result<()> {
     }
     if build && find("go").is_none() {
         problems.push(
-            "missing Go 1.26 or newer (https://go.dev/dl), which builds containerd and CometBFT once".into(),
+            "missing Go 1.27 or newer (https://go.dev/dl), which builds containerd and CometBFT once".into(),
         );
     }
     if !control_plane_only && !is_root() {

@@ -20,8 +20,8 @@ pub const ROLLUP: &str = "mainstay.test/optimism:dev";
 /// The other libraries of glibc.
 const LIBC: [&str; 4] = ["libdl.so.2", "libm.so.6", "libpthread.so.0", "librt.so.1"];
 
-/// The folders of system libraries.
-const SYSTEM: [&str; 3] = ["/lib", "/lib64", "/usr"];
+/// The folders in which the loader finds system libraries without `/etc/ld.so.cache`, which an image does not have.
+const SYSTEM: [&str; 4] = ["/lib", "/lib64", "/usr/lib", "/usr/lib64"];
 
 /// Programs for the commands of pods: a node with a remote signer removes its socket before it starts.
 const SHELL: [&str; 4] = ["/bin/sh", "/bin/rm", "/bin/cp", "/bin/chmod"];
@@ -197,11 +197,13 @@ impl Image {
 
     /// A program with the libraries that it loads.
     fn add_linked(&mut self, path: impl Into<PathBuf>, from: &Path) -> Result<()> {
-        let program = path.into();
-        for library in libraries(from)? {
-            // The program's own libraries stay beside it.
+        let libraries = libraries(from)?;
+        // The program's own libraries, and those of a compiler outside of the distribution, go where the loader finds libc.
+        let libc = libraries.iter().find(|library| library.ends_with("libc.so.6"));
+        let searched = libc.and_then(|libc| libc.parent()).unwrap_or(Path::new("/usr/lib")).to_owned();
+        for library in libraries {
             let name = library.file_name().unwrap_or_default();
-            let place = if is_system(&library) { library.clone() } else { program.with_file_name(name) };
+            let place = if is_system(&library) { library.clone() } else { searched.join(name) };
             self.add(place, &library)?;
             // Libraries that it loads later may need the rest of glibc.
             for rest in LIBC.iter().filter(|_| library.ends_with("libc.so.6")) {
@@ -211,7 +213,7 @@ impl Image {
                 }
             }
         }
-        self.add(program, from)
+        self.add(path, from)
     }
 
     /// Adds a folder's files, without links, which may lead out of it.
@@ -302,7 +304,7 @@ fn relative(path: &Path) -> String {
 }
 
 fn hex(content: &[u8]) -> String {
-    format!("{:x}", Sha256::digest(content))
+    base16ct::lower::encode_string(&Sha256::digest(content))
 }
 
 /// One entry in the ustar format, with owner root and time zero, so that equal content gives identical files.

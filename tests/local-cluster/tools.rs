@@ -175,7 +175,7 @@ impl GoModule {
         }
         hash.update(self.ldflags());
         hash.update(self.optimisation());
-        let hash = format!("{:x}", hash.finalize());
+        let hash = base16ct::lower::encode_string(&hash.finalize());
         Ok(state_dir::cache()?.join("bin").join(format!("{}-{version}-{hash:.12}", self.name)))
     }
 
@@ -215,7 +215,7 @@ impl GoModule {
 
     fn build(self, bin: &Path, dir: &Path) -> Result<()> {
         output(&mut command("go", ["version"]))
-            .context("Go 1.26 or newer is needed to build the local cluster")?;
+            .context("Go 1.27 or newer is needed to build the local cluster")?;
         let version = self.version()?;
         let (name, start) = (self.name, Instant::now());
         eprintln!("building {name} {version} (about {} when nothing is cached) …", self.cold);

@@ -20,7 +20,9 @@ use super::{
 const FORMAT: u8 = 2;
 
 pub(super) fn write(learned: &Learned) -> Option<Vec<u8>> {
-    postcard::to_extend(learned, vec![FORMAT]).ok()
+    let mut bytes = vec![FORMAT];
+    postcard::to_extend(learned, &mut bytes).ok()?;
+    Some(bytes)
 }
 
 pub(super) fn read(saved: &[u8]) -> Option<Learned> {

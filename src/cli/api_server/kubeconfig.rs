@@ -60,7 +60,7 @@ impl ClusterChoice {
     }
 }
 
-/// kubectl skips the files of `KUBECONFIG` that do not exist; kube 5.0.0 fails.
+/// kubectl skips the files of `KUBECONFIG` that do not exist; kube 5.3.0 fails.
 fn read_listed_files() -> Result<Kubeconfig, KubeconfigError> {
     let listed = env::var_os("KUBECONFIG").unwrap_or_default();
     let files: Vec<_> = env::split_paths(&listed).filter(|file| file.exists()).collect();

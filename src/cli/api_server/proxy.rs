@@ -1,7 +1,6 @@
 //! The proxy in front of an API server, chosen as kubectl does (`httpproxy` of golang.org/x/net).
 //!
-//! kube 5.0.0 has features for that, but compares `NO_PROXY` with the address of the proxy instead of the server's, and fails
-//! on a list that ends with a comma.
+//! kube 5.3.0 has features for that, but fails on a `NO_PROXY` that ends with a comma.
 
 use std::net::IpAddr;
 

@@ -101,7 +101,21 @@ pub fn telemetry(args: &Args, period: Period) -> Result<Vec<(Recording, Source)>
 
 fn described(file: &str) -> String {
     // A pipe cannot be read twice.
-    let (mut digest, opened) = (Sha256::new(), std::path::Path::new(file).is_file().then(|| File::open(file)));
-    let read = opened.and_then(|opened| io::copy(&mut opened.ok()?, &mut digest).ok());
-    read.map_or_else(|| "a pipe".into(), |_| format!("{file} (SHA-256 {:x})", digest.finalize()))
+    let digest = std::path::Path::new(file).is_file().then(|| sha256(file).ok()).flatten();
+    digest.map_or_else(|| "a pipe".into(), |digest| format!("{file} (SHA-256 {digest})"))
+}
+
+fn sha256(file: &str) -> io::Result<String> {
+    use std::io::BufRead as _;
+
+    let (mut reader, mut digest) = (io::BufReader::new(File::open(file)?), Sha256::new());
+    loop {
+        let chunk = reader.fill_buf()?;
+        let length = chunk.len();
+        if length == 0 {
+            return Ok(base16ct::lower::encode_string(&digest.finalize()));
+        }
+        digest.update(chunk);
+        reader.consume(length);
+    }
 }

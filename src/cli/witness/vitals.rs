@@ -85,11 +85,7 @@ impl Vitals {
         let mut add = |name: &str, help: &str, samples: Vec<(Vec<(&'static str, String)>, i64)>| {
             let family = Family::<Vec<(&'static str, String)>, Gauge>::default();
             for (labels, value) in samples {
-                // The encoder writes the value of a label as it is.
-                let escape = |text: String| text.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n");
-                family
-                    .get_or_create(&labels.into_iter().map(|(name, text)| (name, escape(text))).collect())
-                    .set(value);
+                family.get_or_create(&labels).set(value);
             }
             registry.register(name, help, family);
         };
@@ -106,5 +102,18 @@ impl Vitals {
         // Writing into a string cannot fail.
         let _ = encode(&mut page, &registry);
         page
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn name_of_a_party_is_escaped_once() {
+        let vitals = Vitals::default();
+        vitals.note(Round { parties: vec![("a\"b\\c\nd".to_owned(), true)], ..Round::default() });
+        let page = vitals.encode_metrics();
+        assert!(page.contains(r#"mainstay_witness_party_up{party="a\"b\\c\nd"} 1"#), "{page}");
     }
 }

@@ -15,7 +15,7 @@ pub const TOGETHER: u64 = 120_000;
 
 /// Eight hexadecimal digits.
 pub fn make_id(uid: &str, subject: &str, second: i64) -> String {
-    format!("{:x}", Sha256::digest(format!("{uid}/{subject}/{second}")))[..8].to_owned()
+    base16ct::lower::encode_string(&Sha256::digest(format!("{uid}/{subject}/{second}"))[..4])
 }
 
 impl Outages {

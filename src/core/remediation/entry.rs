@@ -136,7 +136,7 @@ fn name(policy: &str, slot: &str, uid: &str, attempt: i32) -> String {
         hash.update(part.len().to_be_bytes());
         hash.update(part);
     }
-    let hash = format!("{:x}", hash.finalize());
+    let hash = base16ct::lower::encode_string(&hash.finalize());
     let mut slot: String = slot.chars().take(LONGEST_NAME - HASH - 1).collect();
     while slot.ends_with(['-', '.']) {
         slot.pop();

@@ -135,7 +135,7 @@ impl ServiceList {
         if freshness == Freshness::Live && self.0.len() < MANY_SERVICES {
             return read(its).await;
         }
-        // With a limit, kube 5.0.0 would not ask for the cache.
+        // With a limit, kube 5.3.0 would not ask for the cache.
         let cached = read(ListParams { limit: None, ..its.clone() }.match_any()).await?;
         if freshness == Freshness::Cached {
             return Ok(cached);

@@ -165,7 +165,7 @@ fn pagerduty_key(key: &str) -> String {
     if key.len() <= PAGERDUTY_KEY {
         return key.to_owned();
     }
-    format!("mainstay/{:x}", Sha256::digest(key))
+    format!("mainstay/{}", base16ct::lower::encode_string(&Sha256::digest(key)))
 }
 
 fn heading(post: &PendingNotice) -> String {

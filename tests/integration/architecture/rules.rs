@@ -138,7 +138,7 @@ pub fn writes(source: &Source) -> Vec<String> {
             }
         }
     }
-    // kube 5.0.0 sends the options of an eviction under a name that the API server does not know: its preconditions are lost.
+    // kube writes the body of an eviction by hand, and has lost its preconditions that way (5.0.0).
     for file in &source.files {
         for call in file.calls.iter().filter(|call| call.method == "evict" && call.arguments == 2) {
             broken.push(format!("{}:{}: post a typed Eviction instead", file.path, call.line));

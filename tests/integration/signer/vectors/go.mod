@@ -1,6 +1,6 @@
 module mainstay.test/gate/vectors
 
-go 1.26
+go 1.27
 
 require github.com/cometbft/cometbft v0.38.25
 

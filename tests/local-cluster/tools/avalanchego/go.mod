@@ -1,6 +1,6 @@
 module mainstay.test/tools/avalanchego
 
-go 1.26
+go 1.27
 
 tool github.com/ava-labs/avalanchego/main
 

@@ -1,6 +1,6 @@
 module mainstay.test/tools/cometbft
 
-go 1.26
+go 1.27
 
 tool github.com/cometbft/cometbft/cmd/cometbft
 

@@ -1,6 +1,6 @@
 module mainstay.test/tools/containerd
 
-go 1.26
+go 1.27
 
 tool (
 	github.com/containerd/containerd/v2/cmd/containerd

@@ -1,6 +1,6 @@
 module mainstay.test/tools/geth
 
-go 1.26
+go 1.27
 
 tool github.com/ethereum/go-ethereum/cmd/geth
 

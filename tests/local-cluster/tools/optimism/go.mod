@@ -1,6 +1,6 @@
 module mainstay.test/tools/optimism
 
-go 1.26
+go 1.27
 
 tool (
 	github.com/ethereum-optimism/optimism/op-node/cmd

@@ -1,3 +1,3 @@
 module mainstay.test/tools/pause
 
-go 1.26
+go 1.27

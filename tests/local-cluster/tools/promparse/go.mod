@@ -1,6 +1,6 @@
 module mainstay.test/tools/promparse
 
-go 1.26.7
+go 1.27
 
 require github.com/prometheus/prometheus v0.316.0
 

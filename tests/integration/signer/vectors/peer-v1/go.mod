@@ -1,6 +1,6 @@
 module mainstay.test/gate/peer-v1
 
-go 1.26
+go 1.27
 
 require (
 	github.com/cometbft/cometbft v1.0.1
