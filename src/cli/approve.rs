@@ -10,6 +10,7 @@ use kube::{
     Api, Client, ResourceExt,
     api::{ListParams, PostParams},
 };
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_resources::{
     ApprovedRemediation, GROUP, NodeHealthPolicy, NodeRemediation, Phase, RemediationApproval,
     RemediationApprovalSpec, VERSION,
@@ -144,7 +145,7 @@ fn word(
         return Err(ApproveError::OwnRequest(approver.to_owned()));
     }
     let uid = meta.uid.clone().unwrap_or_default();
-    let who = base16ct::lower::encode_string(&Sha256::digest(approver));
+    let who = to_lower_hex(&Sha256::digest(approver));
     Ok(RemediationApproval {
         metadata: ObjectMeta {
             name: Some(format!("{name}.{}{}", if reject { "no-" } else { "" }, &who[..10])),

@@ -2,7 +2,7 @@
 
 use std::{path::PathBuf, process::ExitCode};
 
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_signer::{Key, process::SignerError};
 use mainstay_signing::identity_name;
 
@@ -20,6 +20,6 @@ pub struct Args {
 
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let key = Key::read(&args.key).map_err(SignerError::Key)?;
-    print(&format!("{}\n", identity_name(&args.chain, &to_hex(key.public()).to_ascii_lowercase())))?;
+    print(&format!("{}\n", identity_name(&args.chain, &to_lower_hex(key.public()))))?;
     Ok(ExitCode::SUCCESS)
 }

@@ -42,12 +42,11 @@ pub fn hex(text: &str) -> Option<Vec<u8>> {
     pairs.iter().map(|[high, low]| Some(digit(*high)? << 4 | digit(*low)?)).collect()
 }
 
+/// In upper case, as `CometBFT` writes it.
 pub fn to_hex(bytes: &[u8]) -> String {
-    let digit = |bits: u8| char::from(b"0123456789ABCDEF"[usize::from(bits & 0xf)]);
-    let mut text = String::with_capacity(2 * bytes.len());
-    for byte in bytes {
-        text.push(digit(byte >> 4));
-        text.push(digit(*byte));
-    }
-    text
+    base16ct::upper::encode_string(bytes)
+}
+
+pub fn to_lower_hex(bytes: &[u8]) -> String {
+    base16ct::lower::encode_string(bytes)
 }

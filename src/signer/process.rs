@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_core::encoding::{hex, to_hex};
+use mainstay_core::encoding::{hex, to_lower_hex};
 use mainstay_net::{BuildError, Client, address::Reach};
 use mainstay_signing::split;
 use tokio::time::{Instant, sleep};
@@ -91,7 +91,7 @@ pub async fn run(options: Options) -> Result<(), SignerError> {
         KeySource::File(path) => {
             let key = Key::read(path)?;
             if *key.public() != public {
-                let (path, public) = (path.clone(), to_hex(key.public()).to_ascii_lowercase());
+                let (path, public) = (path.clone(), to_lower_hex(key.public()));
                 return Err(SignerError::OtherKey { path, public, identity: identity.clone() });
             }
             counts.key_store_ready.set(1);

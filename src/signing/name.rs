@@ -12,8 +12,7 @@ pub fn identity_name(chain: &str, public_key: &str) -> String {
     if is_plain(chain) {
         return format!("{chain}.{public_key}");
     }
-    let digits: Vec<_> = chain.bytes().map(|byte| format!("{byte:02x}")).collect();
-    format!("{ODD}{}.{public_key}", digits.concat())
+    format!("{ODD}{}.{public_key}", base16ct::lower::encode_string(chain.as_bytes()))
 }
 
 /// The chain id and the public key of an identity. The id may contain dots, the key does not.

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_net::Client;
 use mainstay_resources::Family;
 use serde::Deserialize;
@@ -88,7 +88,7 @@ pub async fn read(client: &Client, base: &str, query: Query<'_>) -> Option<Activ
     let node = Endpoint::new(client.clone(), Ok(base.into()), LONG);
     match query.family {
         Family::EthereumConsensus => {
-            let keys: Vec<_> = query.keys.iter().map(|key| format!("0x{}", to_hex(key).to_lowercase())).collect();
+            let keys: Vec<_> = query.keys.iter().map(|key| format!("0x{}", to_lower_hex(key))).collect();
             BeaconReader::default().activity(&node.session().ok()?, &keys, query.since).await
         }
         Family::Solana => read_votes(&node.session().ok()?, query).await,

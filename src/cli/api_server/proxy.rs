@@ -40,7 +40,7 @@ pub(super) fn choose_proxy(
     variable: impl Fn(&str) -> Option<String>,
 ) -> Result<Option<Intercept>, kube::Error> {
     if let Some(own) = own {
-        let proxy = Matcher::builder().all(own).build().intercept(server);
+        let proxy = Matcher::builder().all(own).build_lossy().intercept(server);
         return proxy.map(Some).ok_or_else(|| kube::Error::Service(UNSUPPORTED.into()));
     }
     let host = server.host().unwrap_or_default().trim_matches(['[', ']']);
@@ -58,7 +58,7 @@ pub(super) fn choose_proxy(
     if direct.contains(&"*") {
         return Ok(None);
     }
-    Ok(Matcher::builder().https(read("HTTPS_PROXY")).no(direct.join(",")).build().intercept(server))
+    Ok(Matcher::builder().https(read("HTTPS_PROXY")).no(direct.join(",")).build_lossy().intercept(server))
 }
 
 /// Blocks while the credential plugin of the kubeconfig runs.

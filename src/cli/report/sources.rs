@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeSet, fs::File, io};
 
+use digest_io::IoWrapper;
 use jiff::Timestamp;
 use kube::{ResourceExt, api::ListParams};
 use mainstay_analysis::{
@@ -10,6 +11,7 @@ use mainstay_analysis::{
     report::{Journal, Period, Source, journal},
     simulation::Recording,
 };
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_resources::NodeRemediation;
 use sha2::{Digest, Sha256};
 
@@ -106,16 +108,7 @@ fn described(file: &str) -> String {
 }
 
 fn sha256(file: &str) -> io::Result<String> {
-    use std::io::BufRead as _;
-
-    let (mut reader, mut digest) = (io::BufReader::new(File::open(file)?), Sha256::new());
-    loop {
-        let chunk = reader.fill_buf()?;
-        let length = chunk.len();
-        if length == 0 {
-            return Ok(base16ct::lower::encode_string(&digest.finalize()));
-        }
-        digest.update(chunk);
-        reader.consume(length);
-    }
+    let mut digest = IoWrapper(Sha256::new());
+    io::copy(&mut File::open(file)?, &mut digest)?;
+    Ok(to_lower_hex(&digest.0.finalize()))
 }

@@ -6,6 +6,7 @@ use sha2::{Digest, Sha256};
 
 use super::{Observations, Outages};
 use crate::{
+    encoding::to_lower_hex,
     policy::Policy,
     signal::{Mono, Now},
 };
@@ -15,7 +16,7 @@ pub const TOGETHER: u64 = 120_000;
 
 /// Eight hexadecimal digits.
 pub fn make_id(uid: &str, subject: &str, second: i64) -> String {
-    base16ct::lower::encode_string(&Sha256::digest(format!("{uid}/{subject}/{second}"))[..4])
+    to_lower_hex(&Sha256::digest(format!("{uid}/{subject}/{second}"))[..4])
 }
 
 impl Outages {

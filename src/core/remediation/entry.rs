@@ -4,6 +4,7 @@ use mainstay_resources::{Action, MAINSTAY, NodeRemediation, NodeRemediationSpec,
 use sha2::{Digest, Sha256};
 
 use crate::{
+    encoding::to_lower_hex,
     plan::{Proposal, Step, steps::About},
     policy::Policy,
     signal::{Mono, Now},
@@ -136,7 +137,7 @@ fn name(policy: &str, slot: &str, uid: &str, attempt: i32) -> String {
         hash.update(part.len().to_be_bytes());
         hash.update(part);
     }
-    let hash = base16ct::lower::encode_string(&hash.finalize());
+    let hash = to_lower_hex(&hash.finalize());
     let mut slot: String = slot.chars().take(LONGEST_NAME - HASH - 1).collect();
     while slot.ends_with(['-', '.']) {
         slot.pop();

@@ -19,7 +19,7 @@ use std::{sync::Arc, time::Duration};
 
 use http::StatusCode;
 use jiff::Timestamp;
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::to_lower_hex;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
@@ -171,7 +171,7 @@ impl Node {
     }
 
     fn hex_hash(&self, height: u64) -> String {
-        format!("0x{}", to_hex(&self.hash(height)).to_lowercase())
+        format!("0x{}", to_lower_hex(&self.hash(height)))
     }
 }
 

@@ -2,7 +2,7 @@
 
 use mainstay_core::{
     client::{ContainerSetup, items, text},
-    encoding::{base64, to_hex},
+    encoding::{base64, to_lower_hex},
 };
 use mainstay_telemetry::cometbft::{SLASHING_QUERY, read_allowed_misses};
 use serde_json::{Value, json};
@@ -133,7 +133,7 @@ impl<'a> Validator<'a> {
         let slashing = ports.ask(&pod, port, Question { path: SLASHING_QUERY.into(), body: None }).await;
         Ok(Keys {
             allowed_misses: slashing.ok().and_then(|reply| read_allowed_misses(reply.body.as_bytes())),
-            public: vec![to_hex(&key).to_ascii_lowercase()],
+            public: vec![to_lower_hex(&key)],
             chain_id: status["node_info"]["network"].as_str().map(Into::into),
             version: status["node_info"]["version"].as_str().map(Into::into),
             commented_lines: Vec::new(),

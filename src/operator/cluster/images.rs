@@ -3,7 +3,7 @@
 use kube::{Client, api::Patch};
 use mainstay_core::{
     client::text,
-    encoding::to_hex,
+    encoding::to_lower_hex,
     pod::{PinnedImage, PinnedImages, PodView, respell_image},
 };
 use mainstay_resources::{ImageAction, PINNED_IMAGES, PULL_CONTAINER, TargetIdentity};
@@ -129,8 +129,7 @@ pub async fn pull_image(
         Ok(pod) => pod,
         Err(outcome) => return outcome,
     };
-    let (spec, name) =
-        (&pod["spec"], format!("{PULL_CONTAINER}{}", to_hex(&Sha256::digest(image)[..4]).to_lowercase()));
+    let (spec, name) = (&pod["spec"], format!("{PULL_CONTAINER}{}", to_lower_hex(&Sha256::digest(image)[..4])));
     if items(&spec["ephemeralContainers"]).any(|container| container["name"] == name) {
         return Outcome::Done;
     }

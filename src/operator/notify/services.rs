@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use mainstay_core::signal::text::first_utf16_units;
+use mainstay_core::{encoding::to_lower_hex, signal::text::first_utf16_units};
 use reqwest::Url;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
@@ -165,7 +165,7 @@ fn pagerduty_key(key: &str) -> String {
     if key.len() <= PAGERDUTY_KEY {
         return key.to_owned();
     }
-    format!("mainstay/{}", base16ct::lower::encode_string(&Sha256::digest(key)))
+    format!("mainstay/{}", to_lower_hex(&Sha256::digest(key)))
 }
 
 fn heading(post: &PendingNotice) -> String {

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_signing::split;
 use zeroize::Zeroizing;
 
@@ -56,7 +56,7 @@ pub enum SolanaError {
 /// Checks both key pairs, and returns the public key of the staked identity.
 pub(super) fn public(options: &Options) -> Result<[u8; 32], SolanaError> {
     let (staked, unstaked) = (half(&options.keypair)?, half(&options.unstaked)?);
-    let public = to_hex(&staked).to_ascii_lowercase();
+    let public = to_lower_hex(&staked);
     if split(&options.member.identity).is_none_or(|(_, key)| key != public) {
         let (path, identity) = (options.keypair.clone(), options.member.identity.clone());
         return Err(SolanaError::OtherKey { path, public, identity });

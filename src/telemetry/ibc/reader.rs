@@ -1,9 +1,12 @@
 //! Carries the questions about one chain to one of its nodes at a time.
 
-use std::{fmt::Write as _, sync::Mutex, time::Duration};
+use std::{sync::Mutex, time::Duration};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use mainstay_core::signal::{Mono, text::excerpt};
+use mainstay_core::{
+    encoding::to_lower_hex,
+    signal::{Mono, text::excerpt},
+};
 use mainstay_net::{Client, Clock};
 use serde::Deserialize;
 use serde_json::json;
@@ -152,10 +155,7 @@ impl Reader {
             _ => 0,
         };
         let (path, data) = question.encode();
-        let data = data.iter().fold(String::new(), |mut digits, byte| {
-            let _ = write!(digits, "{byte:02x}");
-            digits
-        });
+        let data = to_lower_hex(&data);
         let endpoint = Endpoint::new(self.client.clone(), Ok(node.url.clone()), self.timeout);
         let params = json!({"path": path, "data": data, "height": height.to_string(), "prove": false});
         let AbciQuery { response } = endpoint.session()?.call("abci_query", params).await?;

@@ -138,7 +138,7 @@ pub fn writes(source: &Source) -> Vec<String> {
             }
         }
     }
-    // kube writes the body of an eviction by hand, and has lost its preconditions that way (5.0.0).
+    // `evict` of kube 5.0.0 does not send the preconditions of an eviction.
     for file in &source.files {
         for call in file.calls.iter().filter(|call| call.method == "evict" && call.arguments == 2) {
             broken.push(format!("{}:{}: post a typed Eviction instead", file.path, call.line));

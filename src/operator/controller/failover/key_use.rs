@@ -8,7 +8,13 @@ use std::{
 
 use futures::{StreamExt, stream};
 use kube::Resource;
-use mainstay_core::{encoding::to_hex, fleet::ChainPod, pod::PodView, policy::NetworkPlan, signal::Mono};
+use mainstay_core::{
+    encoding::{to_hex, to_lower_hex},
+    fleet::ChainPod,
+    pod::PodView,
+    policy::NetworkPlan,
+    signal::Mono,
+};
 use mainstay_resources::reported::{ConditionType, EventAction, EventReason};
 use mainstay_resources::{FailoverGroup, Family, policy::Role};
 use mainstay_signing::{
@@ -173,7 +179,7 @@ fn list_urls(
     let signers = running().filter(is_signer);
     let mut urls: BTreeMap<_, _> =
         signers.filter_map(|pod| Some((pod.uid.clone(), default_url(pod, chain.family)?))).collect();
-    let is_own = |key: &SigningKey| group.spec.identity.ends_with(&to_hex(&key.public).to_lowercase());
+    let is_own = |key: &SigningKey| group.spec.identity.ends_with(&to_lower_hex(&key.public));
     let had_key = |uid: &String| keys.all().get(uid).is_some_and(|asked| asked.key.as_ref().is_some_and(is_own));
     for watched in ctx.fleet().pods_of_chain(chain, None) {
         let uid = &watched.pod.uid;

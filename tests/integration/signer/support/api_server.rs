@@ -4,7 +4,7 @@
 use std::{sync::Arc, time::Duration};
 
 use mainstay_apiserver::{ApiServer, Effect, Fault};
-use mainstay_core::encoding::to_hex;
+use mainstay_core::encoding::to_lower_hex;
 use mainstay_resources::{SigningIdentityStatus, crds};
 use mainstay_signer::registry::{Identity, Registry};
 use mainstay_signing::{Activation, Epoch, Event, HandOver, Height, Pod, Record, step};
@@ -97,5 +97,5 @@ impl Server {
 
 /// The name of the `SigningIdentity` of the key in the vectors.
 pub fn identity() -> String {
-    format!("{CHAIN}.{}", to_hex(key().public()).to_ascii_lowercase())
+    format!("{CHAIN}.{}", to_lower_hex(key().public()))
 }

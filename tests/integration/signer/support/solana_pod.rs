@@ -160,7 +160,7 @@ pub async fn run_signer_during(
 }
 
 pub fn identity() -> String {
-    let digits = mainstay_core::encoding::to_hex(&staked().public()).to_ascii_lowercase();
+    let digits = mainstay_core::encoding::to_lower_hex(&staked().public());
     format!("5eykt4usfv8p8njdtreypvzkozrkqckkc.{digits}")
 }
 

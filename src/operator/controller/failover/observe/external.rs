@@ -1,6 +1,6 @@
 //! What moves signing where no process of Mainstay does: the endpoint of a remote signer, and the owner's own job.
 
-use mainstay_core::{encoding::to_hex, snapshot::CronJobFacts};
+use mainstay_core::{encoding::to_lower_hex, snapshot::CronJobFacts};
 use mainstay_resources::{FailoverGroup, JobHandover};
 use mainstay_signing::{
     External, HandOver, Holder, Part, Phase, Record, Run,
@@ -163,7 +163,7 @@ const fn word(part: Part) -> &'static str {
 
 /// The name of a job: one for each signing term and part.
 fn name_of(cron_job: &str, part: Part, mark: &str) -> String {
-    let hash = to_hex(&digest(&SHA256, mark.as_bytes()).as_ref()[..5]).to_lowercase();
+    let hash = to_lower_hex(&digest(&SHA256, mark.as_bytes()).as_ref()[..5]);
     let cut: String = cron_job.chars().take(43).collect();
     format!("{cut}-{}-{hash}", word(part))
 }
