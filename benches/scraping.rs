@@ -209,7 +209,7 @@ async fn scrape(port: u16) {
         ));
     }
     while let Some((_, poll)) = polls.recv().await {
-        assert!(!poll.values.is_empty());
+        assert_ne!(poll.values.len(), 0);
     }
 }
 

@@ -44,7 +44,7 @@ pub(super) fn apply(
         other["fieldsV1"] = Value::Object(minus(&other["fieldsV1"], &Value::Object(contested)));
     }
     let mine = entries.iter().position(is_mine);
-    let mut gone = mine.map(|at| minus(&entries[at]["fieldsV1"], &wanted)).unwrap_or_default();
+    let mut gone = mine.map_or_default(|at| minus(&entries[at]["fieldsV1"], &wanted));
     for other in entries.iter().filter(|entry| !is_mine(entry)) {
         gone = minus(&Value::Object(gone), &other["fieldsV1"]);
     }

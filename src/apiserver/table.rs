@@ -80,7 +80,7 @@ fn columns(kind: &Kind) -> Vec<Column> {
         ];
     }
     let mut columns = vec![column("Name", "string", Cell::Path("$.metadata.name".into()))];
-    let own = kind.definition.as_ref().map(|definition| definition.columns.as_slice()).unwrap_or_default();
+    let own = kind.definition.as_ref().map_or_default(|definition| definition.columns.as_slice());
     for own in own {
         let path = format!("${}", own["jsonPath"].as_str().unwrap_or_default());
         let (date, text) = (own["type"] == "date", |name: &str| own[name].as_str().unwrap_or_default());

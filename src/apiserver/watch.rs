@@ -18,7 +18,7 @@ use super::{
 
 /// Marks the end of the initial objects of a watch.
 const INITIAL_END: &str = "k8s.io/initial-events-end";
-const LONGEST: Duration = Duration::from_secs(1_800);
+const LONGEST: Duration = Duration::from_mins(30);
 
 pub(super) struct Watch {
     kind: Arc<Kind>,

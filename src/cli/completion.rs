@@ -52,6 +52,6 @@ fn list_candidates(root: &Command, words: &[String], unfinished: &str) -> Vec<St
         command.get_subcommands().filter(|of| !of.is_hide_set()).map(|of| of.get_name().to_owned()).collect()
     } else {
         let is_first = words.last().is_some_and(|word| word == command.get_name());
-        command.get_positionals().next().filter(|_| is_first).map(values).unwrap_or_default()
+        command.get_positionals().next().filter(|_| is_first).map_or_default(values)
     }
 }

@@ -98,7 +98,7 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
     let cluster =
         api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
     let namespace = args.namespace.as_deref().unwrap_or(&cluster.namespace);
-    let (client, namespace) = (&cluster.client, Some(namespace).filter(|_| !args.all_namespaces));
+    let (client, namespace) = (&cluster.client, (!args.all_namespaces).then_some(namespace));
     let (mut explanations, style) =
         (Vec::new(), live::Style { now: jiff::Timestamp::now(), is_verbose: args.verbose });
     if is_pod {

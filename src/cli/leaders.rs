@@ -22,9 +22,7 @@ pub async fn explain_missing_leader(
             None => String::new(),
             Some(found) => match find_expiry(&found) {
                 Some(at) if Timestamp::now().duration_since(at).as_secs() <= TOLERANCE => continue,
-                expiry => {
-                    expiry.map(|at| at.strftime(" since %Y-%m-%d %H:%M UTC").to_string()).unwrap_or_default()
-                }
+                expiry => expiry.map_or_default(|at| at.strftime(" since %Y-%m-%d %H:%M UTC").to_string()),
             },
         };
         return Ok(Some(format!(

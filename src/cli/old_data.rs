@@ -24,7 +24,7 @@ use super::{
 
 /// For so long (seconds) the order can be begun, and the operator does not replace it.
 const VALID_FOR: i64 = 3_600;
-const WAITS_FOR: Duration = Duration::from_secs(15 * 60);
+const WAITS_FOR: Duration = Duration::from_mins(15);
 
 /// Arguments of `mainstay old-data`.
 #[derive(Debug, clap::Args)]

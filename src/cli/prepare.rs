@@ -141,7 +141,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         return Ok(ExitCode::SUCCESS);
     }
     let (_lock, order) = (record::lock(&args.home), find_order(args));
-    let id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
+    let id = order.as_ref().map_or_default(|order| order.id.clone());
     let ended = change_volume(args, order.as_ref())
         .map_err(|error| io::Error::other(format!("the data are half moved: {error}")))
         .and_then(|failure| signing_state::check_before_start(args).map(|()| failure));

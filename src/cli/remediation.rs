@@ -20,7 +20,7 @@ use super::{
 };
 
 /// Longer than the presets give a restart.
-const TO_END: Duration = Duration::from_secs(15 * 60);
+const TO_END: Duration = Duration::from_mins(15);
 /// The operator looks for approvals every five seconds.
 const TO_BEGIN: Duration = Duration::from_secs(15);
 

@@ -130,7 +130,7 @@ fn words(said: &GuardResult, record: &Record) -> String {
         None => "passes".into(),
         Some(held) => {
             let left = held.until.map(|until| until.since(record.now.mono));
-            let until = left.map(|left| format!(" ({} more)", Duration::from_millis(left))).unwrap_or_default();
+            let until = left.map_or_default(|left| format!(" ({} more)", Duration::from_millis(left)));
             format!("BLOCKS: {}{until}", held.why)
         }
     }

@@ -161,7 +161,7 @@ pub async fn end_alerts(client: &Client, installation: &str, shards: &[String], 
 async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Result<(), cluster::Failed> {
     // The operator process may still write; after a conflict the object is read again.
     for _ in 0..5 {
-        let phase = object.status.as_ref().map(|status| status.phase).unwrap_or_default();
+        let phase = object.status.as_ref().map_or_default(|status| status.phase);
         if !phase.is_final() {
             let entry = Entry {
                 stage: None,

@@ -20,7 +20,7 @@ pub(crate) struct Resource {
 }
 
 fn format_comment(guess: Option<&str>) -> String {
-    guess.map(|from| format!("  # guess: {}", line(from))).unwrap_or_default()
+    guess.map_or_default(|from| format!("  # guess: {}", line(from)))
 }
 
 /// In flow style. JSON is YAML, so whatever is not plainly a word is written as JSON.

@@ -58,7 +58,7 @@ pub(super) async fn send(
     idle: Option<&Idle>,
 ) -> Result<(Parts, Body), SendError> {
     let uri = std::mem::take(request.uri_mut());
-    *request.uri_mut() = uri.path_and_query().cloned().map(Uri::from).unwrap_or_default();
+    *request.uri_mut() = uri.path_and_query().cloned().map_or_default(Uri::from);
     let headers = request.headers_mut();
     headers.extend(uri.authority().and_then(|host| Some((HOST, HeaderValue::from_str(host.as_str()).ok()?))));
     headers.entry(USER_AGENT).or_insert(HeaderValue::from_static(AGENT));

@@ -94,5 +94,5 @@ fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn
 
 /// The innermost cause: the outer errors only repeat the address and "error sending request".
 fn innermost(error: &(dyn Error + 'static)) -> String {
-    causes(error).last().map(|cause| excerpt(cause.to_string().as_bytes())).unwrap_or_default()
+    causes(error).last().map_or_default(|cause| excerpt(cause.to_string().as_bytes()))
 }

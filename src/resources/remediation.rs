@@ -386,7 +386,7 @@ impl NodeRemediation {
     /// The current phase.
     #[must_use]
     pub fn phase(&self) -> Phase {
-        self.status.as_ref().map(|status| status.phase).unwrap_or_default()
+        self.status.as_ref().map_or_default(|status| status.phase)
     }
 
     /// Whether it belongs to this policy.

@@ -367,7 +367,7 @@ impl<M: Medium> DurableGuard<M> {
     }
 
     fn line(&self, asked: &Asked<'_>, at: Hrs, content: Content) -> Line {
-        let term = self.gate.hold().map(|hold| hold.term).unwrap_or_default();
+        let term = self.gate.hold().map_or_default(|hold| hold.term);
         Line {
             at: (self.now)(),
             member: self.gate.me.pod.member.clone(),

@@ -23,6 +23,7 @@ impl KeyStore for Key {
         self.public()
     }
 
+    #[expect(clippy::unused_async_trait_impl, reason = "nothing may be signed before the future is polled")]
     async fn sign_approved(&self, chain: &str, approved: &Approved<'_>) -> Result<Signatures, String> {
         Ok(Signatures {
             message: self.sign(&approved.write_sign_bytes(chain)),

@@ -12,7 +12,7 @@ use super::counts::Counts;
 /// Longer than a change of the leader, and than the wait for a seal.
 const STEP_WITHIN: Duration = Duration::from_secs(30);
 /// After `init` or `adopt`, the chain is watched first: on Ethereum for two epochs.
-const FIRST_TERM_WITHIN: Duration = Duration::from_secs(900);
+const FIRST_TERM_WITHIN: Duration = Duration::from_mins(15);
 const REPEAT_EVERY: Duration = Duration::from_secs(300);
 const ADVICE: &str = "Only it begins the next signing term. If it runs, `kubectl describe fog` says what it waits for. If it is \
      down or was uninstalled, start or install it with failover.enabled=true";

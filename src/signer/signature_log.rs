@@ -126,7 +126,7 @@ fn aged(path: &Path, age: usize) -> PathBuf {
 fn append(path: &Path) -> io::Result<(File, u64)> {
     let mut file = OpenOptions::new().read(true).append(true).create(true).mode(0o600).open(path)?;
     let length = file.metadata()?.len();
-    let mut last = [b'\n'];
+    let mut last = *b"\n";
     if let Some(at) = length.checked_sub(1) {
         file.read_exact_at(&mut last, at)?;
     }

@@ -271,7 +271,7 @@ pub(super) fn outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
         if code == METHOD_NOT_FOUND {
             return Err(AskError::unsupported());
         }
-        let data = data.map(|Words(words)| words).unwrap_or_default();
+        let data = data.map_or_default(|Words(words)| words);
         return Err(AskError::invalid(format!("RPC error {code}: {message} {data}").trim_end()));
     }
     let envelope: Envelope<T> = document(body)?;

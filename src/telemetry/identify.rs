@@ -207,7 +207,7 @@ impl Session<'_> {
             return Ok(None);
         }
         let config = self.try_call("optimism_rollupConfig", json!([])).await;
-        let chain = whole(&config["l2_chain_id"]).map(|id| id.to_string()).unwrap_or_default();
+        let chain = whole(&config["l2_chain_id"]).map_or_default(|id| id.to_string());
         let block_time = whole(&config["block_time"]).map(|seconds| seconds.saturating_mul(1000));
         Ok(Some(Identity { block_time, ..Identity::of(Software::OpNode, &chain) }))
     }

@@ -225,7 +225,7 @@ impl Prometheus {
                 missing.join("; ")
             )));
         }
-        Ok(data.map(|data| data.result).unwrap_or_default())
+        Ok(data.map_or_default(|data| data.result))
     }
 }
 

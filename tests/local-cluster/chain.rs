@@ -110,7 +110,7 @@ pub fn up(folder: &StateDir, state: &State, spec: &Spec) -> Result<()> {
     services.extend(["val", "full"].map(governing));
     apply(state, &spec.namespace, &services)?;
     let created = get(state, &["services", "-n", &spec.namespace])?;
-    let created = created["items"].as_array().map(Vec::as_slice).unwrap_or_default();
+    let created = created["items"].as_array().map_or_default(Vec::as_slice);
     let mut addressed = Vec::new();
     for member in members {
         let service = created.iter().find(|service| service["metadata"]["name"] == member.pod());

@@ -152,6 +152,7 @@ impl State {
     }
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "it answers when it is polled, like the real one")]
 impl Registry for Records {
     async fn read_time(&self) -> Option<u64> {
         self.state().time

@@ -42,7 +42,7 @@ impl Ports for SimulatedPorts<'_> {
 fn find_pod(cluster: &VirtualCluster, start: &str) -> Value {
     let pods = cluster.api.list("", "v1", "pods");
     let pod = pods.iter().find(|pod| pod["metadata"]["name"].as_str().is_some_and(|name| name.starts_with(start)));
-    pod.map(|pod| Value::clone(pod)).unwrap_or_default()
+    pod.map_or_default(|pod| Value::clone(pod))
 }
 
 /// Starts a fleet, and does the work of the operators that own its bare pods.

@@ -275,7 +275,7 @@ impl Account {
         let old = self
             .observed_at
             .filter(|at| now.duration_since(*at).as_secs() > 60 && self.evidence.contains(char::is_numeric));
-        self.describe_cause() + &old.map(|at| format!(" (as of {})", format::moment(at, now))).unwrap_or_default()
+        self.describe_cause() + &old.map_or_default(|at| format!(" (as of {})", format::moment(at, now)))
     }
 
     pub fn describe_done(&self, now: Timestamp) -> String {
@@ -307,7 +307,7 @@ impl Account {
     pub fn describe_advice(&self, now: Timestamp) -> String {
         // In the page itself it would be noise.
         let paged = self.paged_at().filter(|at| at.duration_until(now).as_secs() >= 30);
-        let paged = paged.map(|at| format!(" (paged at {})", format::moment(at, now))).unwrap_or_default();
+        let paged = paged.map_or_default(|at| format!(" (paged at {})", format::moment(at, now)));
         match (self.attention, self.advice.as_str()) {
             (Attention::None, "") => format!("nothing{paged}"),
             (Attention::None, advice) => format!("{advice}{paged}"),

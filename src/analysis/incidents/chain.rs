@@ -83,7 +83,7 @@ pub fn describe_chain(
             .filter(|_| kind == ChainStalled)
             .map(|head| format!(" at height {}", number(head.height)));
         let own_halt = network.own_halt.as_ref().filter(|_| kind == ChainStalled);
-        let culprits = own_halt.map(|halt| format!(" without {}", halt.pods.join(", "))).unwrap_or_default();
+        let culprits = own_halt.map_or_default(|halt| format!(" without {}", halt.pods.join(", ")));
         // The announcement of a chain's restart often says to reset the data. A validator may be declared as a full node.
         let may_replace_data = kind == Diverged
             || (kind == ChainStalled && has_validators && own_halt.is_none_or(|halt| !halt.is_sequencer));

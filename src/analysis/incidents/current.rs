@@ -99,12 +99,7 @@ impl<'a> PolicyOutages<'a> {
     fn describe_lost_pods(&self) -> Option<IncidentStatus> {
         let shared = self.outages.shared().filter(|shared| shared.extent == Extent::NoPods)?;
         Some(IncidentStatus {
-            id: self
-                .outages
-                .shared_pages()
-                .get(&shared.page)
-                .map(|page| page.incident.clone())
-                .unwrap_or_default(),
+            id: self.outages.shared_pages().get(&shared.page).map_or_default(|page| page.incident.clone()),
             effect: format!("policy {} has lost all its pods", self.name()),
             since: Some(self.time_of(shared.since)),
             count: Some(0),
@@ -164,10 +159,7 @@ impl<'a> PolicyOutages<'a> {
             cause: diagnosis.cause.name().into(),
             guess: diagnosis.is_guess,
             cause_message: of_pod(&evidence),
-            caused_by: dependency
-                .filter(|of| of.cause == diagnosis.cause)
-                .map(|of| of.policy.clone())
-                .unwrap_or_default(),
+            caused_by: dependency.filter(|of| of.cause == diagnosis.cause).map_or_default(|of| of.policy.clone()),
             activity: next.activity.name().into(),
             next: if next.activity == Activity::Repairing {
                 of_pod(&next.text)

@@ -240,7 +240,7 @@ pub(super) fn describe_page(policy: &NodeHealthPolicy, page: &PagedIncident) -> 
         planned: false,
         only_rerouted: false,
         page_avoided: false,
-        account: find_current(Some(policy).filter(|_| ended.is_none()), (replica, page.paged_at.0), [])
+        account: find_current(ended.is_none().then_some(policy), (replica, page.paged_at.0), [])
             .unwrap_or(recorded),
         evidence: vec![page.cause_message.clone()],
         seconds_to_detect: None,

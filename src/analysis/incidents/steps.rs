@@ -41,7 +41,7 @@ pub enum StepState {
 }
 
 pub(crate) fn created(entry: &NodeRemediation) -> Timestamp {
-    entry.metadata.creation_timestamp.as_ref().map(|time| time.0).unwrap_or_default()
+    entry.metadata.creation_timestamp.as_ref().map_or_default(|time| time.0)
 }
 
 /// The time of its last change.
@@ -66,7 +66,7 @@ impl TakenStep {
             Phase::Superseded | Phase::Withdrawn => (StepState::Withdrawn, "Withdrawn"),
             Phase::DryRun => (StepState::DryRun, "Dry run"),
         };
-        let message = status.map(|of| of.message.clone()).unwrap_or_default();
+        let message = status.map_or_default(|of| of.message.clone());
         Self {
             remediation: entry.metadata.name.clone().unwrap_or_default(),
             step,

@@ -1,6 +1,6 @@
 //! The rows of a CSV file, each with its line.
 
-const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+const SEPARATORS: [u8; 4] = *b",;\t|";
 
 pub(super) struct Row {
     pub line: u64,

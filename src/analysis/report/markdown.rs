@@ -62,7 +62,7 @@ pub fn report(report: &Report, is_verbose: bool) -> String {
         ..
     } in &report.availability
     {
-        let lowest = row.lowest_percent.map(|lowest| format!("{lowest} to ")).unwrap_or_default();
+        let lowest = row.lowest_percent.map_or_default(|lowest| format!("{lowest} to "));
         let percent = percent.map_or("unknown".into(), |percent| format!("{lowest}{percent} %"));
         let _ = writeln!(
             page,

@@ -86,7 +86,7 @@ impl Pod {
             uid: self.uid(),
             resource_version: self.made.to_string(),
             labels: labels.map(|(key, value)| (key.to_owned(), value.to_owned())).into(),
-            rotated_by: self.turned_at.map(|_| policy.to_owned()).unwrap_or_default(),
+            rotated_by: self.turned_at.map_or_default(|_| policy.to_owned()),
             rotated_at: self.turned_at.map(Server),
             ip: Some("10.0.0.1".into()),
             // Each on a Kubernetes node of its own.

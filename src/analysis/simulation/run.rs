@@ -91,7 +91,7 @@ fn tick(policy: &Policy) -> u64 {
 /// The source that all simulated values are attributed to: the one that votes on the head, or else the first.
 fn source(policy: &Policy) -> String {
     let votes = policy.sources.iter().find(|source| policy.rank(&source.name) == policy.voting_rank());
-    votes.or(policy.sources.first()).map(|source| source.name.clone()).unwrap_or_default()
+    votes.or(policy.sources.first()).map_or_default(|source| source.name.clone())
 }
 
 struct Play {
@@ -156,8 +156,7 @@ impl Play {
                     HealthState::Suspect | HealthState::Unhealthy => health
                         .findings
                         .first()
-                        .map(|finding| format!("{}: {}", finding.rule, finding.evidence))
-                        .unwrap_or_default(),
+                        .map_or_default(|finding| format!("{}: {}", finding.rule, finding.evidence)),
                 };
                 self.result.note(self.at, &target.facts.slot, What::Health(health.kind, why));
             }

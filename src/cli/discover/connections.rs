@@ -131,7 +131,7 @@ async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, port: u16, questi
         .header(header::HOST, format!("localhost:{port}"))
         .header(header::CONTENT_TYPE, "application/json")
         .header(header::USER_AGENT, concat!("mainstay/", env!("CARGO_PKG_VERSION")))
-        .body(question.body.map(|body| body.to_string()).unwrap_or_default())
+        .body(question.body.map_or_default(|body| body.to_string()))
         .ok()?;
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
     let reply = async move {

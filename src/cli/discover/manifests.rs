@@ -11,7 +11,7 @@ pub fn read_objects(paths: &[String]) -> Result<Vec<Value>, CliError> {
         let values = match error {
             None => documents.into_iter().map(|document| document.value).collect(),
             Some(error) => read_json_stream(&text).ok_or_else(|| {
-                let line = error.line.map(|line| format!(":{line}")).unwrap_or_default();
+                let line = error.line.map_or_default(|line| format!(":{line}"));
                 let help = if text.contains("{{") { "; render charts first, with `helm template`" } else { "" };
                 format!("{name}{line}: {}{help}", error.message)
             })?,

@@ -91,7 +91,7 @@ async fn gather_one(client: &Client, policy: NodeHealthPolicy, journal: &[NodeRe
     }
     // A user may lack permission for cluster-wide objects; the rest is shown all the same.
     let ledger = Api::<NetworkLedger>::all(client.clone()).get_opt(&policy.spec.network).await.unwrap_or_default();
-    let slots = ledger.map(|ledger| ledger.spec.slots).unwrap_or_default();
+    let slots = ledger.map_or_default(|ledger| ledger.spec.slots);
     let slots = slots.into_iter().filter(|record| record.policy == uid).collect();
     Found { policy, remediations, slots, experimental }
 }
@@ -228,7 +228,7 @@ fn summary(page: &mut String, status: &NodeHealthPolicyStatus) {
 }
 
 fn one(page: &mut String, found: &Found, of: &TargetStatus) {
-    let since = of.since.as_ref().map(|at| format!(" since {}", at.0)).unwrap_or_default();
+    let since = of.since.as_ref().map_or_default(|at| format!(" since {}", at.0));
     let _ = writeln!(page, "\n{}  {}{since}", of.pod, of.verdict);
     if !of.cause.is_empty() {
         let _ = writeln!(page, "  {}: {}", of.cause, of.cause_message);
@@ -273,7 +273,7 @@ fn history(page: &mut String, found: &Found, pod: &str) {
     }
     for object in list_attempts(found, pod) {
         let status = object.status.clone().unwrap_or_default();
-        let at = object.metadata.creation_timestamp.as_ref().map(|at| at.0.to_string()).unwrap_or_default();
+        let at = object.metadata.creation_timestamp.as_ref().map_or_default(|at| at.0.to_string());
         let _ = writeln!(
             page,
             "    {at}  attempt {} {}: {:?} {} {}",
@@ -309,7 +309,7 @@ fn guards(page: &mut String, of: &TargetStatus) {
         (None, _) if of.verdict == "Unhealthy" => writeln!(page, "  next: none, all steps are used up"),
         (None, _) => Ok(()),
     };
-    let until = |at: &Option<Time>| at.as_ref().map(|at| format!(" (until {})", at.0)).unwrap_or_default();
+    let until = |at: &Option<Time>| at.as_ref().map_or_default(|at| format!(" (until {})", at.0));
     if of.holding.is_empty() && !of.guard.is_empty() {
         let _ = writeln!(page, "    {:<18} BLOCKS: {}{}", of.guard, of.guard_message, until(&of.until));
     }

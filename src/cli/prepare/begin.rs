@@ -78,7 +78,7 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     let signing_states = order.signing_state.map(|_| survey.used_states.clone());
     let record = Record {
         saving,
-        links: signing_states.as_ref().map(|_| links::list(home, survey)).unwrap_or_default(),
+        links: signing_states.as_ref().map_or_default(|_| links::list(home, survey)),
         signing_states,
         is_archive: assessment.may_be_archive(),
         ..new_record(order, stage, survey)

@@ -30,7 +30,7 @@ pub(super) fn name_of(path: &Path) -> &str {
 }
 
 pub(super) fn extension_of(path: &Path) -> String {
-    name_of(path).rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase()).unwrap_or_default()
+    name_of(path).rsplit_once('.').map_or_default(|(_, extension)| extension.to_ascii_lowercase())
 }
 
 /// Whether only a node that signs has it.

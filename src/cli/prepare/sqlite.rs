@@ -43,7 +43,7 @@ fn find_rows(database: &[u8], log: &[u8], is_wanted: fn(&str) -> bool) -> Option
 fn list_cells(page_number: usize, page: &[u8]) -> impl Iterator<Item = &[u8]> {
     let header = &page[if page_number == 1 { HEADER } else { 0 }..];
     let count = if header[0] == TABLE_LEAF { number(&header[3..5]) } else { 0 };
-    header[8..].chunks_exact(2).take(count).filter_map(|offset| page.get(number(offset)..))
+    header[8..].as_chunks::<2>().0.iter().take(count).filter_map(|offset| page.get(number(offset)..))
 }
 
 /// The name and the root page, if the cell is the row of a table in the schema.

@@ -97,7 +97,7 @@ pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wal
         "source": subject.source.kind.name(),
         "name": subject.source.name,
         "address": subject.base,
-        "time": Timestamp::from_millisecond(wall.0).map(|time| time.to_string()).unwrap_or_default(),
+        "time": Timestamp::from_millisecond(wall.0).map_or_default(|time| time.to_string()),
         "chain": identity.map(|identity| &identity.chain),
         "version": identity.map(|identity| &identity.version),
         "upgrade": upgrade.map(|plan| plan.as_ref().map(|plan| json!({"name": plan.name, "height": plan.height}))),

@@ -41,8 +41,7 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
             let client = api_server::connect(None).await?.client;
             let all = ListParams::default();
             // Without the policies the report says what is missing.
-            let policies =
-                scope_api(&client, namespace).list(&all).await.map(|list| list.items).unwrap_or_default();
+            let policies = scope_api(&client, namespace).list(&all).await.map_or_default(|list| list.items);
             Ok((scope_api(&client, namespace).list(&all).await?.items, policies))
         });
         (entries, policies) = listed?.map_err(StatusError::new)?;

@@ -65,7 +65,7 @@ impl Fleet {
 
     /// For the status of a policy.
     pub fn list_expected_duties(&self, policy: &Key) -> Vec<ExpectedDuty> {
-        self.policies.get(policy).map(|entry| entry.expected_duties.list()).unwrap_or_default()
+        self.policies.get(policy).map_or_default(|entry| entry.expected_duties.list())
     }
 }
 

@@ -144,7 +144,7 @@ impl Fleet {
             // It has worked with this revision, and for long with this image: a restart is worth a try.
             let is_known = last.phase() == Phase::Succeeded
                 && last.spec.action.rollout.as_ref().is_some_and(|of| of.from == of.to);
-            (Some(at).filter(|_| !is_known || !pod.waiting_reason.is_empty())?, rollout())
+            ((!is_known || !pod.waiting_reason.is_empty()).then_some(at)?, rollout())
         } else {
             let former = target.former_release.as_ref().map(|former| &former.image);
             let former = former.filter(|former| *former != image && is_never_healthy(entry, target, now.mono))?;

@@ -59,7 +59,7 @@ impl PolicySnapshot {
         for target in &mut self.targets {
             let last = restarts.get(target.facts.slot.as_str()).and_then(|own| own.last());
             let known = entry.targets.get(&target.facts.uid);
-            let periods = known.map(|known| list_work(entry, known, last, now)).unwrap_or_default();
+            let periods = known.map_or_default(|known| list_work(entry, known, last, now));
             worked_at.push(periods.iter().flatten().map(|(_, until)| *until).max().unwrap_or_default());
             let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
             let restarted_at = last.map(|(at, _)| mono_of(*at, now));

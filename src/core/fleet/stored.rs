@@ -30,7 +30,7 @@ const WORTH_REMEMBERING: Duration = Duration::from_secs(15);
 /// Failures that add up are written this often until they call for a step: the next process would lack those since.
 const WHILE_FAILURES_ADD_UP: Duration = Duration::from_secs(10);
 /// If they have not done so after this time, they never will.
-const ADD_UP_WITHIN: Duration = Duration::from_secs(900);
+const ADD_UP_WITHIN: Duration = Duration::from_mins(15);
 
 impl Fleet {
     /// Takes over what earlier processes have stored. Call it after each sync.
@@ -331,7 +331,7 @@ fn end_failures(replica: &mut StoredReplica) {
 /// What a later release has added is left out.
 fn load_past(stored: &StoredReplica, times: Times, now: Mono) -> ReplicaPast {
     let pairs = |all: &[i64]| -> Vec<_> {
-        let pairs = all.chunks_exact(2).filter(|pair| pair[0] >= pair[1]);
+        let pairs = all.as_chunks::<2>().0.iter().filter(|pair| pair[0] >= pair[1]);
         pairs.map(|pair| (times.load(pair[0]), times.load(pair[1]))).collect()
     };
     let spans = stored.losses.iter().filter_map(|StoredLosses { loss, proof, spans }| {

@@ -39,7 +39,7 @@ impl Serving {
         let applies = is_critical && policy.serves_clients();
         let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
         // No operator should be asked for an approval because of a pause of some seconds.
-        let escalation = Some(&policy.escalation).filter(|_| policy.mode != Mode::Approve);
+        let escalation = (policy.mode != Mode::Approve).then_some(&policy.escalation);
         let after = escalation.and_then(|of| {
             of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
         });
@@ -306,7 +306,7 @@ impl RuleState {
             matches!(self.rule.condition, Condition::Forecast(_)) && self.rule.severity == Severity::Warning;
         Some(Finding {
             rule: self.rule.name.clone(),
-            signal: Some(self.rule.signal).filter(|_| !only_warns_ahead),
+            signal: (!only_warns_ahead).then_some(self.rule.signal),
             severity: self.rule.severity,
             firing,
             clearing: self.hold.rule_match() == RuleMatch::Clear,

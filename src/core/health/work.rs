@@ -315,7 +315,7 @@ impl Work {
 
     /// Why a fault leaves its health unknown.
     pub(super) fn explain_doubt(&self, rules: &[RuleState], now: Mono) -> String {
-        self.list_faults(rules).next().map(|(fault, _)| self.describe(fault, now)).unwrap_or_default()
+        self.list_faults(rules).next().map_or_default(|(fault, _)| self.describe(fault, now))
     }
 
     fn describe(&self, fault: &Fault, now: Mono) -> String {

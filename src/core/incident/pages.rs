@@ -209,8 +209,7 @@ impl Outages {
                 .shared_pages
                 .get(&shared.page)
                 .or(pages.get(&shared.page))
-                .map(|page| page.incident.clone())
-                .unwrap_or_default();
+                .map_or_default(|page| page.incident.clone());
             pages.insert(
                 shared.page,
                 SharedPage { since: shared.since, incident, diagnosis: Diagnosis::new(shared.cause, shared.text) },

@@ -20,7 +20,7 @@ pub struct RecordedEvidence {
 impl RecordedEvidence {
     /// Empty for a decision that cannot be read.
     pub fn of(decision: &str) -> Self {
-        serde_json::from_str(decision).map(|record: Record| Self::of_record(&record)).unwrap_or_default()
+        serde_json::from_str(decision).map_or_default(|record: Record| Self::of_record(&record))
     }
 
     fn of_record(record: &Record) -> Self {

@@ -438,7 +438,7 @@ impl Given {
         assert_eq!(self.held_by(), [guard]);
         let refusal = self.refusal();
         assert_eq!(refusal.guard, guard);
-        assert!(!refusal.held.why.is_empty());
+        assert_ne!(refusal.held.why, "");
         assert_eq!(refusal.results, all(&self.as_facts(), Step::Restart));
         refusal.held
     }

@@ -44,7 +44,7 @@ impl KubeletProbe {
         let grace = Duration::from_secs(self.termination_grace_period_seconds.unwrap_or(pod.grace));
         let latest = period.max(timeout).saturating_mul(self.failure_threshold).saturating_add(timeout);
         let earliest = period.saturating_mul(self.failure_threshold.saturating_sub(1));
-        let bound = |time: Duration| time.min(Duration::from_secs(86_400));
+        let bound = |time: Duration| time.min(Duration::from_hours(24));
         (bound(earliest), bound(latest.saturating_add(grace)))
     }
 }

@@ -310,7 +310,7 @@ mod tests {
     fn every_name_leads_back_to_its_signal() {
         for signal in SIGNALS {
             assert_eq!(Signal::named(signal.name()), Some(*signal));
-            assert!(!signal.meaning().is_empty());
+            assert_ne!(signal.meaning(), "");
         }
     }
 

@@ -127,7 +127,7 @@ impl Hash {
         }
         let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
         let bytes: Option<Vec<u8>> =
-            digits.chunks_exact(2).map(|pair| Some((digit(pair[0])? << 4) | digit(pair[1])?)).collect();
+            digits.as_chunks::<2>().0.iter().map(|pair| Some((digit(pair[0])? << 4) | digit(pair[1])?)).collect();
         Self::of_bytes(&bytes?)
     }
 

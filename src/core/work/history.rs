@@ -8,7 +8,7 @@ use crate::signal::Mono;
 /// For how long failures and crashes are remembered.
 pub const REMEMBERED_FOR: Duration = Duration::from_secs(3_600);
 /// The same for failures that are shorter than a pause.
-const PAUSES_REMEMBERED_FOR: Duration = Duration::from_secs(900);
+const PAUSES_REMEMBERED_FOR: Duration = Duration::from_mins(15);
 /// A pod may have recovered and failed anew in a longer time without observations, so no failure goes on across it.
 pub const LONGEST_GAP: Duration = Duration::from_secs(120);
 /// Bounds the memory and the status.

@@ -135,7 +135,7 @@ fn node_that_fails_half_of_its_polls_becomes_unreliable_once_and_fires() {
 #[test]
 fn month_with_rare_errors_never_fires() {
     assert_eq!(poll(30 * 86_400, SILENCE, by_chance(1, 5)).fired, None);
-    assert!(poll(30 * 86_400, SILENCE, by_chance(1, 1)).unreliable.is_empty());
+    assert_eq!(poll(30 * 86_400, SILENCE, by_chance(1, 1)).unreliable.len(), 0);
 }
 
 #[test]

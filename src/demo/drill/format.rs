@@ -255,7 +255,7 @@ impl Drill {
         let mut targets = match event.fault.scope() {
             Scope::Chain | Scope::ControlPlane => Vec::new(),
             _ if !event.targets.is_empty() => self.expand(&event.targets),
-            Scope::Workload => first.map(Workload::pod_names).unwrap_or_default(),
+            Scope::Workload => first.map_or_default(Workload::pod_names),
             Scope::Pod | Scope::PodOrReference => first.iter().map(|first| format!("{}-0", first.name)).collect(),
         };
         if event.fault.hits_all_containers() {

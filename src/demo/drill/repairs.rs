@@ -161,7 +161,7 @@ impl Repairs {
         let order = read_orders(cluster, &name).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
         let is_done = |order: &ResyncOrder| self.orders_done.contains_key(&order.id);
         let order = order.filter(|order| is_done(order) || cluster.now().as_second() <= order.expires);
-        report.id = order.as_ref().map(|order| order.id.clone()).unwrap_or_default();
+        report.id = order.as_ref().map_or_default(|order| order.id.clone());
         let order = order.filter(|order| !is_done(order));
         if let Some(ResyncOrder { id, put_back: Some(_), .. }) = order {
             self.orders_done.insert(id, (index, now));

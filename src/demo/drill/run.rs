@@ -270,8 +270,8 @@ impl<'a> Run<'a> {
                     self.act_as_owner(event, node, pods, now)?;
                 }
                 let (event, node) = (&self.drill.events[event], node.map(|node| &self.fleet.nodes[node]));
-                let target = node.map(|node| format!(" of {}", node.name)).unwrap_or_default();
-                let log = event.log.as_ref().map(|line| format!("; it logs: {line}")).unwrap_or_default();
+                let target = node.map_or_default(|node| format!(" of {}", node.name));
+                let log = event.log.as_ref().map_or_default(|line| format!("; it logs: {line}"));
                 self.referee.note(now, format!("fault{target}: {}{log}", event.fault.name()));
                 if let Fault::OperatorKilled { at_write, after } = event.fault {
                     self.control_plane.kill_at(at_write, after);

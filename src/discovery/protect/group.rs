@@ -68,7 +68,7 @@ pub(super) fn find_network<'a>(
         [network] => Ok(network),
         [] => Err(format!(
             "no Network{} of its chain allows namespace {namespace}: add that to its allowedNamespaces, or apply what `mainstay discover -n {namespace}` prints",
-            named.map(|name| format!(" {name}")).unwrap_or_default()
+            named.map_or_default(|name| format!(" {name}"))
         )),
         _ => Err("several Networks could be its own: name one with --network".into()),
     }

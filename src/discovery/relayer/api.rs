@@ -42,7 +42,7 @@ impl Component<'_> {
                 let reply = ports.ask(pod, port.1, Question { path, body: None }).await.ok();
                 let mut answer: Value =
                     reply.and_then(|of| serde_json::from_str(&of.body).ok()).unwrap_or_default();
-                answer.get_mut("result").map(Value::take).unwrap_or_default()
+                answer.get_mut("result").map_or_default(Value::take)
             };
             let state = get("/state".into()).await;
             if !state["workers"].is_object() {

@@ -56,7 +56,7 @@ fn to_json(item: &Item) -> Value {
 impl RelayedChain {
     pub(super) fn read_file(file: &str) -> Vec<Self> {
         let document = file.trim_start_matches('\u{feff}').parse::<DocumentMut>().ok();
-        let config = document.map(|document| to_json(document.as_item())).unwrap_or_default();
+        let config = document.map_or_default(|document| to_json(document.as_item()));
         let mut chains: Vec<_> = items(&config["chains"]).iter().filter_map(Self::read).collect();
         if config["mode"]["packets"]["enabled"] == false {
             chains.iter_mut().for_each(Self::relay_nothing);

@@ -88,8 +88,7 @@ impl Page {
         self.title("Telemetry");
         for source in &policy.sources {
             let Source { name, kind, options, every, timeout } = source;
-            let method =
-                options.call.as_ref().map(|call| format!(", method {},", call.method)).unwrap_or_default();
+            let method = options.call.as_ref().map_or_default(|call| format!(", method {},", call.method));
             let own = object.spec.telemetry.iter().any(|written| written.name == *name);
             let text = format!(
                 "{name}: {}{} every {}, timeout {}; stale after {}",
@@ -304,7 +303,7 @@ fn asked(kind: &SourceKind) -> String {
         }
         SourceKind::Wallet { address, .. } => format!("wallet {address}, through the references,"),
         SourceKind::Scrape { port: of, path, reads, picks } => {
-            let known = reads.map(|reads| format!(" of {reads:?}")).unwrap_or_default();
+            let known = reads.map_or_default(|reads| format!(" of {reads:?}"));
             let more = if picks.is_empty() { String::new() } else { format!(" and {} more", picks.len()) };
             format!("metrics{known}{more} on port {}{path}", port(of))
         }

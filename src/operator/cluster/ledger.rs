@@ -33,7 +33,7 @@ pub enum SwapError<E> {
 /// Reads the ledger of a network; an empty record if there is none.
 pub async fn get(actuator: &Client, network: &str) -> Result<NetworkLedgerSpec, Failed> {
     let api: Api<NetworkLedger> = Api::all(actuator.clone());
-    Ok(find("read the ledger", api.get(network)).await?.map(|ledger| ledger.spec).unwrap_or_default())
+    Ok(find("read the ledger", api.get(network)).await?.map_or_default(|ledger| ledger.spec))
 }
 
 /// A ledger as it was read or written.

@@ -64,8 +64,8 @@ pub async fn restart(actuator: &Client, order: &RestartOrder) -> Outcome {
     }
 }
 
-/// Posts a typed Eviction of `policy/v1`: the request of kube's `Api::evict` names no version, and a mistake in it once lost
-/// the preconditions without an error.
+/// Posts a typed Eviction of `policy/v1`: the request of kube's `Api::evict` names no version, and that of kube 5.0.0
+/// drops the preconditions without an error.
 async fn evict(pods: &Api<Pod>, order: &RestartOrder, dry_run: bool) -> Outcome {
     let preconditions =
         Preconditions { uid: Some(order.uid.clone()), resource_version: Some(order.resource_version.clone()) };

@@ -53,7 +53,7 @@ impl<'a> Orders<'a> {
         if !self.has(pod, id) {
             return Outcome::Done;
         }
-        let mut data = confirmation.map(|confirmation| self.to_confirm(id, confirmation)).unwrap_or_default();
+        let mut data = confirmation.map_or_default(|confirmation| self.to_confirm(id, confirmation));
         data[pod] = Value::Null;
         self.write(data).await
     }

@@ -92,7 +92,7 @@ pub(super) fn identity(name: &str, object: SigningIdentity) -> Identity {
 }
 
 fn found(name: &str, mut object: DynamicObject) -> Identity {
-    let mut part = |name: &str| object.data.get_mut(name).map(serde_json::Value::take).unwrap_or_default();
+    let mut part = |name: &str| object.data.get_mut(name).map_or_default(serde_json::Value::take);
     let (spec, status) = (part("spec"), part("status"));
     let spec = serde_path_to_error::deserialize(spec);
     let status: Result<Option<SigningIdentityStatus>, _> = serde_path_to_error::deserialize(status);

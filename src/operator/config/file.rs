@@ -25,7 +25,7 @@ const MAX_BYTES: u64 = 1024 * 1024;
 const MAX_QUERIES: usize = 128;
 const MAX_QUERY: usize = 4096;
 const CONCURRENCY: std::ops::RangeInclusive<u16> = 1..=64;
-const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(5)..=Duration::from_secs(24 * 3600);
+const EVERY: std::ops::RangeInclusive<Duration> = Duration::from_secs(5)..=Duration::from_hours(24);
 const MAX_HEADERS: usize = 16;
 /// As many as a policy may name.
 const MAX_DEFAULT_SINKS: usize = 16;

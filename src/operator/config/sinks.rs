@@ -14,9 +14,9 @@ use super::{
 const MAX_SINKS: usize = 32;
 const MAX_REPLICAS: usize = 16;
 const KINDS: &str = "webhook, alertmanager, slack, discord, telegram and pagerduty";
-const REMINDERS: std::ops::RangeInclusive<Duration> = Duration::from_secs(300)..=Duration::from_secs(7 * 86400);
+const REMINDERS: std::ops::RangeInclusive<Duration> = Duration::from_secs(300)..=Duration::from_hours(7 * 24);
 /// Longer than any alert lasts.
-const NEVER: Duration = Duration::from_secs(10 * 365 * 86400);
+const NEVER: Duration = Duration::from_hours(10 * 365 * 24);
 const TELEGRAM: &str = "https://api.telegram.org";
 const PAGERDUTY: &str = "https://events.pagerduty.com";
 

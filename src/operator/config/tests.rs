@@ -209,9 +209,9 @@ sinks:
     assert_eq!(sink("slack").sink, Sink::Slack("/c/slack".into()));
     assert_eq!(
         (sink("slack").min_severity, sink("slack").reminders),
-        (Severity::Page, Some(Duration::from_secs(1800)))
+        (Severity::Page, Some(Duration::from_mins(30)))
     );
-    assert!(sink("discord").reminders.unwrap() > Duration::from_secs(365 * 86400));
+    assert!(sink("discord").reminders.unwrap() > Duration::from_hours(365 * 24));
     let Sink::Telegram(telegram) = &sink("telegram").sink else { panic!("{:?}", sink("telegram")) };
     assert_eq!((telegram.url.as_str(), telegram.topic), ("https://api.telegram.org/", Some(7)));
     assert_eq!(sink("pager").min_severity, Severity::Page);

@@ -29,7 +29,7 @@ const INHERITED_WITHIN: Duration = Duration::from_secs(10);
 /// Two leaders may differ by so much about the start of one problem.
 const SAME_START: SignedDuration = SignedDuration::from_secs(60);
 /// How long Alertmanager shows a page that no process will repeat.
-const LASTS_FOR: Duration = Duration::from_secs(7 * 24 * 3_600);
+const LASTS_FOR: Duration = Duration::from_hours(7 * 24);
 /// How much of a text is stored (bytes). It is needed only for the notice of the end.
 const STORED_TEXT: usize = 256;
 

@@ -15,7 +15,7 @@ pub(super) const MOST: usize = 4096;
 /// After so long without acceptance, a notice is reported as not delivered.
 pub(super) const GIVE_UP_AFTER: Duration = Duration::from_secs(600);
 /// How long Mainstay tries to deliver the end of an alert.
-const END_OWED_FOR: Duration = Duration::from_secs(24 * 3600);
+const END_OWED_FOR: Duration = Duration::from_hours(24);
 const FIRST_WAIT: Duration = Duration::from_secs(1);
 const LONGEST_WAIT: Duration = Duration::from_secs(60);
 

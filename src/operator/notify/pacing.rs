@@ -19,8 +19,8 @@ const ALERTMANAGER: Pacing = Pacing {
 /// A webhook often notifies people directly, so an alert is repeated only as often as Alertmanager's default
 /// `repeat_interval`.
 const WEBHOOK: Pacing = Pacing {
-    repeat: Duration::from_secs(4 * 3600),
-    expires_after: Duration::from_secs(12 * 3600),
+    repeat: Duration::from_hours(4),
+    expires_after: Duration::from_hours(12),
     deduplicates: false,
     repeat_end_for: Duration::ZERO,
     batch: 1,

@@ -181,7 +181,7 @@ fn heading(post: &PendingNotice) -> String {
 fn place(post: &PendingNotice) -> String {
     let labels = &post.notice.labels;
     let label = |name: &str| labels.get(name).filter(|value| !value.is_empty());
-    let namespace = label("namespace").map(|namespace| format!("{namespace}/")).unwrap_or_default();
+    let namespace = label("namespace").map_or_default(|namespace| format!("{namespace}/"));
     let named = [
         label("network").map(|name| format!("network {name}")),
         label("policy").map(|name| format!("policy {namespace}{name}")),

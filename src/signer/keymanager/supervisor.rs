@@ -103,6 +103,7 @@ impl SigningBackend for Supervisor<'_> {
         is_complete(self)
     }
 
+    #[expect(clippy::unused_async_trait_impl, reason = "the silence may only start when the future is polled")]
     async fn prepare(&mut self, _term: &mut TermState, now: u64) -> Result<bool, String> {
         Ok(now.saturating_sub(*self.held.get_or_insert(now)) >= self.options.silence)
     }

@@ -192,7 +192,7 @@ pub fn become_command(command: &[OsString], parent: i32) -> KeepError {
 
 /// Starts the command in its own process group.
 fn start(command: &[OsString]) -> Result<Pid, KeepError> {
-    let name = command.first().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
+    let name = command.first().map_or_default(|name| name.to_string_lossy().into_owned());
     let failed = |error| KeepError::Start { command: name, error };
     let own = rustix::process::getpid().as_raw_nonzero().to_string();
     let stage = env::current_exe().and_then(|program| {

@@ -66,7 +66,7 @@ pub fn fate(record: Option<&Record>, order: &Order) -> Reply {
         Kind::AdoptAfter { uid, floor } => adopt_after(record, order, uid, *floor),
         Kind::Switch(_) if order.epoch == epoch => match &record.phase {
             Phase::Active(_) | Phase::Fenced(_) if record.shut.is_some() => {
-                Reply::Refused(record.shut.map(Shut::because).unwrap_or_default().into())
+                Reply::Refused(record.shut.map_or_default(Shut::because).into())
             }
             Phase::Active(_) => Reply::Take(Event::Wanted { epoch }),
             Phase::Revoking { .. } | Phase::Fenced(_) => Reply::Wait,

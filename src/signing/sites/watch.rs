@@ -161,7 +161,7 @@ impl SiteWatch {
             (_, None) => Err(format!("site {site} reports no pod of it")),
             (_, Some(reported)) => reported.rank.clone(),
         };
-        let uid = reported.map(|reported| reported.pod_uid.clone()).unwrap_or_default();
+        let uid = reported.map_or_default(|reported| reported.pod_uid.clone());
         Candidate { pod: Pod { member: member.name.clone(), uid, node: String::new() }.into(), rank }
     }
 

@@ -15,7 +15,7 @@ use super::{
     validators::{assert_no_evidence, read_key, start_group, stop_signing, wait_until_signing},
 };
 
-const APART: Duration = Duration::from_secs(11 * 60);
+const APART: Duration = Duration::from_mins(11);
 
 fn wait_for_successes(scenario: &Scenario, replica: &str, step: &str, count: usize) {
     let is_wanted = |of: &&Value| of["spec"]["action"][step].is_object() && of["status"]["phase"] == "Succeeded";

@@ -70,7 +70,7 @@ fn replica_follows_the_chain_again_after_its_execution_client_hung() {
     let (scenario, sink) = start_rollup("rollup-hang");
 
     scenario.hang("replica-geth-0");
-    wait_at_most("the replica at the sequencer's head", Duration::from_secs(720), || {
+    wait_at_most("the replica at the sequencer's head", Duration::from_mins(12), || {
         let goal = read_head(&scenario, "sequencer")?;
         thread::sleep(Duration::from_secs(2));
         (read_head(&scenario, "replica")? >= goal).then_some(())

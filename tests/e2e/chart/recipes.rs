@@ -43,7 +43,7 @@ fn recipe_for_flux_ignores_the_config_maps_that_change() {
     let all = manifests(&release["spec"]["values"]);
     let ignored = text(&release["spec"]["driftDetection"]["ignore"][0]["target"]["labelSelector"]);
     let empty: Vec<_> = all.iter().filter(|map| map["kind"] == "ConfigMap" && map["data"].is_null()).collect();
-    assert!(!empty.is_empty());
+    assert_ne!(empty.len(), 0);
     for map in empty {
         let component = map["metadata"]["labels"]["app.kubernetes.io/component"].as_str().expect("a component");
         assert!(ignored.contains(component), "{component}: {ignored}");

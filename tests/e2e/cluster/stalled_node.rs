@@ -24,7 +24,7 @@ const RPC: u16 = 8545;
 /// The first cooldown (milliseconds). The node stalls again sooner, so that only the cooldown delays the next restart.
 const COOLDOWN: i64 = 150_000;
 /// Enough for the whole escalation: per step a start, a stall, the `for:` of the rule and a cooldown.
-const TIMEOUT: Duration = Duration::from_secs(900);
+const TIMEOUT: Duration = Duration::from_mins(15);
 
 /// A chain whose only signer produces a block every two seconds.
 fn genesis() -> Value {

@@ -207,7 +207,7 @@ async fn handover_jobs_end_one_term_and_begin_the_next() {
     let record = group.example.record().await.unwrap();
     assert!(matches!(record.phase, Phase::Revoking { blocked: Some(_), .. }), "{:?}", record.phase);
     let uid = record.holder().unwrap().pod.uid.clone();
-    assert!(!uid.is_empty());
+    assert_ne!(uid, "");
     group.example.order(&["release", "--pod", &uid, "--assert", "I have looked"]).await;
     let job = group.wait_for_job("activate", 2).await;
     assert_eq!((variable(&job, "MAINSTAY_FROM"), variable(&job, "MAINSTAY_TO")), ("a".into(), "b".into()));

@@ -73,7 +73,7 @@ async fn invalid_objects_are_refused_as_by_check(client: &Client) {
             differences
                 .push(format!("{}: wanted {}: {}\n  got {}", case.title, case.path, case.says, status.message));
         }
-        let causes = status.details.map(|details| details.causes).unwrap_or_default();
+        let causes = status.details.map_or_default(|details| details.causes);
         // Errors about unknown fields have no causes, and rules that were not evaluated have no field.
         let theirs: BTreeSet<_> =
             causes.into_iter().map(|cause| cause.field).filter(|field| field != "<nil>").collect();

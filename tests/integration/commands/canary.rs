@@ -21,7 +21,7 @@ async fn canary_lists_the_restart_that_only_the_changed_policy_decides() {
     fleet.wait_until_healthy(6).await;
     assert!(fleet.cluster.machines.hang("full-nodes-1"));
     // Longer than the preset's warm-up, and than its rule `silent` holds.
-    sleep(Duration::from_secs(7 * 60)).await;
+    sleep(Duration::from_mins(7)).await;
     operator.kill();
 
     // The command reads what the operator has left, over a socket and so in real time.

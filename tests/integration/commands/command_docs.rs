@@ -64,7 +64,7 @@ fn describe_command(command: &Command, topic: &Topic) -> String {
 
 fn tabulate<'a>(arguments: impl Iterator<Item = &'a Arg>) -> String {
     let row = |arg: &Arg| {
-        let short = arg.get_short().map(|short| format!("-{short}, ")).unwrap_or_default();
+        let short = arg.get_short().map_or_default(|short| format!("-{short}, "));
         let [name, meaning] = [format!("`{short}{arg}`"), describe_argument(arg)].map(|of| of.replace('|', "\\|"));
         format!("| {name} | {meaning} |\n")
     };

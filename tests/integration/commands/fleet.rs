@@ -31,7 +31,7 @@ impl ObservedFleet {
         fleet.wait_until_healthy(3).await;
         assert!(fleet.cluster.machines.hang(HUNG));
         // Longer than the preset's warm-up, and than its rule `silent` holds.
-        sleep(Duration::from_secs(7 * 60)).await;
+        sleep(Duration::from_mins(7)).await;
         time::resume();
         let cli = Cli::new(&listen(fleet.cluster.api.clone()).await, "token");
         Self { fleet, cli, operator }

@@ -123,7 +123,7 @@ impl Pod {
     fn assert_refused(&self, words: &str) {
         let (before, failure) = (self.files("home"), self.start());
         assert!(failure.as_ref().is_some_and(|why| why.contains(words)), "{failure:?} lacks {words:?}");
-        assert!(self.files("home") == before);
+        assert_eq!(self.files("home"), before);
     }
 
     /// Returns the failure in its report.

@@ -75,7 +75,7 @@ fn flags(command: &str, of: &clap::Command, lines: &mut BTreeSet<String>) {
         let values = if values.is_empty() { String::new() } else { format!(" one of {}", values.join("|")) };
         let default: Vec<_> = arg.get_default_values().iter().map(|value| value.to_string_lossy()).collect();
         let default = if default.is_empty() { String::new() } else { format!(" default {}", default.join(",")) };
-        let env = arg.get_env().map(|env| format!(" env {}", env.to_string_lossy())).unwrap_or_default();
+        let env = arg.get_env().map_or_default(|env| format!(" env {}", env.to_string_lossy()));
         let needed = if arg.is_required_set() { " required" } else { "" };
         let about = format!("{values}{default}{env}{needed}");
         if let Some(index) = arg.get_index() {

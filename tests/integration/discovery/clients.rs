@@ -96,8 +96,8 @@ those of the presets; [others](limits.md#repairs-by-role) need your consent.
         let mut page = INTRODUCTION.to_owned();
         for client in list_clients() {
             let kind = client.kind.map_or("nothing", |kind| kind.name());
-            let remark = client.remark.as_ref().map(|remark| format!("; {remark}")).unwrap_or_default();
-            let port = client.port.map(|port| port.to_string()).unwrap_or_default();
+            let remark = client.remark.as_ref().map_or_default(|remark| format!("; {remark}"));
+            let port = client.port.map_or_default(|port| port.to_string());
             let signs = match client.signs {
                 Signs::Always => "always",
                 Signs::Possibly => "possibly",
@@ -105,7 +105,7 @@ those of the presets; [others](limits.md#repairs-by-role) need your consent.
                 Signs::BySetting => "by a setting",
                 Signs::OnlyByFlag => "only by a flag",
             };
-            let judged = client.kind.map(|kind| describe_judgement(client, kind)).unwrap_or_default();
+            let judged = client.kind.map_or_default(|kind| describe_judgement(client, kind));
             let repaired = client.kind.map_or("", |kind| describe_repairs(client, kind));
             let tried = match client.tried_on {
                 Trial::RealProgram => "the real program",

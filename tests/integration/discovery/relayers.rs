@@ -14,6 +14,7 @@ struct Hermes {
     hub: Value,
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "it answers when it is polled, like the real one")]
 impl Ports for Hermes {
     async fn ask(&self, _: &Pod, port: u16, question: Question) -> Result<Reply, Silence> {
         let chain = |id: &str| {
@@ -52,7 +53,7 @@ fn find(proposal: &Proposal, kind: &str, name: &str) -> Value {
     let objects = read_objects(&proposal.format_yaml());
     assert_eq!(Value::from(objects.clone()), proposal.to_list()["items"]);
     let found = objects.iter().find(|object| object["kind"] == kind && object["metadata"]["name"] == name);
-    found.map(|object| object["spec"].clone()).unwrap_or_default()
+    found.map_or_default(|object| object["spec"].clone())
 }
 
 fn find_chains(proposal: &Proposal) -> Value {

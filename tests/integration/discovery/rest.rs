@@ -8,6 +8,7 @@ use super::{guess, read_fleet};
 /// A node of `hub-1` with its RPC at 26657, and perhaps the REST API of a chain at a port.
 struct Node(Option<(u16, &'static str)>);
 
+#[expect(clippy::unused_async_trait_impl, reason = "it answers when it is polled, like the real one")]
 impl Ports for Node {
     async fn ask(&self, _: &Pod, port: u16, question: Question) -> Result<Reply, Silence> {
         let body = match (port, question.path.as_str(), self.0) {

@@ -56,7 +56,7 @@ const SETTINGS: [Setting; 13] = [
         preset.escalation.steps().map(|step| format!("`{}`", step.name())).collect::<Vec<_>>().join(", ")
     }),
     ("`remediation.reroute.after`", |preset, _| {
-        preset.escalation.reroute.and_then(|reroute| reroute.after).map(duration).unwrap_or_default()
+        preset.escalation.reroute.and_then(|reroute| reroute.after).map_or_default(duration)
     }),
     ("method of a restart, fixed by the role", |_, restart| format!("`{:?}`", restart.method)),
     ("`remediation.restart.attempts`", |_, restart| restart.attempts.to_string()),
@@ -171,7 +171,7 @@ fn page_of_presets_is_current() {
         write!(page, "\n## {title}\n\n{settings}\n{}", describe_rules(&presets)).expect("a section");
     }
     page += CLIENTS;
-    let show = |time: Option<Duration>| time.map(|time| duration(time.as_millis())).unwrap_or_default();
+    let show = |time: Option<Duration>| time.map_or_default(|time| duration(time.as_millis()));
     let is_described = |spec: &mainstay_resources::ClientSpec| spec.warm_up.is_some() || spec.grace.is_some();
     for client in list_clients().iter().filter(|client| is_described(&client.spec)) {
         writeln!(page, "| `{}` | {} | {} |", client.id, show(client.spec.warm_up), show(client.spec.grace))

@@ -217,7 +217,7 @@ async fn lying_majority_blocks_a_restart_and_causes_none() {
     wait_for_network_condition(&fleet, "WitnessedOutage", "the chain has halted according to 4 of 7").await;
     assert!(fleet.cluster.machines.hang("full-nodes-1"));
     // Longer than the preset's warm-up, and than its rule `silent` holds.
-    sleep(Duration::from_secs(7 * 60)).await;
+    sleep(Duration::from_mins(7)).await;
     let status = fleet.list("nodehealthpolicies")[0]["status"].to_string();
     assert!(status.contains("network cosmos: the chain has halted"), "{status}");
     assert_eq!(fleet.list("noderemediations").len(), 0);

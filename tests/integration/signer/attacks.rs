@@ -219,7 +219,7 @@ impl Registry for ConflictingRegistry {
     }
 
     async fn write(&self, seen: &Seen, record: &Record) -> Result<Seen, RegistryError> {
-        if self.1.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
+        if self.1.try_update(Ordering::Relaxed, Ordering::Relaxed, |left| left.checked_sub(1)).is_ok() {
             return Err(RegistryError::Conflict);
         }
         self.0.write(seen, record).await

@@ -276,5 +276,5 @@ fn processes_are_identified_by_program_and_start_time() {
     end(first, false).unwrap();
     eventually_blocking("the process ends", || if lives(first) { Err("it lives") } else { Ok(()) });
     end(first, true).unwrap();
-    assert!(processes("no-such-program").unwrap().is_empty());
+    assert_eq!(processes("no-such-program").unwrap().len(), 0);
 }

@@ -84,7 +84,7 @@ async fn server_with_another_certificate_or_without_its_key_gets_no_request() {
             assert!(matches!(&answer, Err(ApiError::Tls(why)) if why.contains(words)), "{answer:?}");
             // A standby must not take this for a client that is down.
             assert!(Supervisor::new(&pod.options).unwrap().keep_out().await.unwrap_err().contains(words));
-            assert!(locked(&pod.client).calls.is_empty());
+            assert_eq!(locked(&pod.client).calls.len(), 0);
         }
     }
 }

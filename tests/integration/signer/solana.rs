@@ -129,7 +129,7 @@ async fn unsealed_term_requires_the_last_member_or_a_verified_tower() {
     // Its pod has ended, and its process with it.
     locked(&a.validator).identity = unstaked().name();
     hand_over_after_pod_end(&records, "b");
-    assert!(carried(&records).files.is_empty());
+    assert_eq!(carried(&records).files.len(), 0);
     b.provide_verified_tower(1, &[9]);
     b.run_signer_during(&records, async || {
         records.wait_for_reads(ENOUGH_READS).await;

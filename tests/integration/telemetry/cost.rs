@@ -84,7 +84,7 @@ async fn poll_for_ten_minutes(sources: &mut [Scheduled]) {
 fn list_values(poll: Poll) -> Vec<(Signal, Result<Option<Value>, Unknown>)> {
     let by_clock = [Signal::RoundAge, Signal::BlockTimeSkew, Signal::FinalityLag];
     let keep = |(signal, value): (Signal, Result<Value, Unknown>)| {
-        (signal, value.map(|value| Some(value).filter(|_| !by_clock.contains(&signal))))
+        (signal, value.map(|value| (!by_clock.contains(&signal)).then_some(value)))
     };
     poll.values.into_iter().map(keep).collect()
 }

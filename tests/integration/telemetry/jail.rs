@@ -41,7 +41,7 @@ async fn jailed(
             Reaction::Send(ok(format!(r#"{{"validator":{}}}"#, validator(KEY, own.unwrap()))))
         }
         of if of.contains("pagination.key=AAE%3D") => {
-            let own = own.map(|jailed| validator(KEY, jailed)).unwrap_or_default();
+            let own = own.map_or_default(|jailed| validator(KEY, jailed));
             Reaction::Send(ok(format!(r#"{{"validators":[{own}],"pagination":{{"next_key":null,"total":"0"}}}}"#)))
         }
         of if of.starts_with("/cosmos/staking/v1beta1/validators?") => {

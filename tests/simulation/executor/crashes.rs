@@ -363,7 +363,7 @@ fn every_step_succeeds_with_all_its_changes() {
 #[test]
 fn step_that_is_stopped_between_its_stages_continues_or_fails_in_time() {
     let steps: Vec<_> = Step::ALL.into_iter().filter(|step| step.spec().stages > 1).collect();
-    assert!(!steps.is_empty());
+    assert_ne!(steps.len(), 0);
     for step in steps {
         for crash in FIRST_CHANGE + 1..FIRST_CHANGE + 12 {
             let end = |interference| {

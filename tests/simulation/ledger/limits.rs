@@ -310,7 +310,7 @@ fn a_change_of_mode_invalidates_the_recorded_step() {
     let dry =
         ledger::take(&NetworkLedgerSpec::default(), &lock_request(&policy, "a", 1, Step::Restart, true, START));
     let dry = dry.expect("a free ledger");
-    assert!(dry.seats.is_empty());
+    assert_eq!(dry.seats.len(), 0);
     assert_eq!(
         blocking_guard(ledger::take(&dry, &lock_request(&policy, "a", 1, Step::Restart, false, START))),
         Guard::Mode

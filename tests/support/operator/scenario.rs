@@ -19,15 +19,15 @@ use tokio::time::sleep;
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const MINUTE: Duration = Duration::from_secs(60);
 /// `for` of the presets' rules `silent`, `stalled` and `behind`.
-pub const RULE_FOR: Duration = Duration::from_secs(3 * 60);
+pub const RULE_FOR: Duration = Duration::from_mins(3);
 /// `guard.warmUp` of the presets.
-pub const WARM_UP: Duration = Duration::from_secs(5 * 60);
+pub const WARM_UP: Duration = Duration::from_mins(5);
 /// Two polls of the presets with their timeouts, and the requests of one step.
 pub const REACTION: Duration = Duration::from_secs(15);
 /// Every policy is evaluated several times within it, so that a wrong action would happen.
-pub const SEVERAL_EVALUATIONS: Duration = Duration::from_secs(2 * 60);
+pub const SEVERAL_EVALUATIONS: Duration = Duration::from_mins(2);
 /// Longer than any cooldown of a scenario, in virtual time.
-const PATIENCE: Duration = Duration::from_secs(45 * 60);
+const PATIENCE: Duration = Duration::from_mins(45);
 
 pub const FULL_NODES: &str = "full-nodes";
 pub const POLICIES: &str = "/apis/mainstay.dev/v1alpha1/namespaces/chain/nodehealthpolicies";
@@ -319,7 +319,7 @@ impl Scenario {
 
     /// The spec of the network's ledger.
     pub fn ledger(&self) -> Value {
-        self.fleet.list("networkledgers").first().map(|ledger| ledger["spec"].clone()).unwrap_or_default()
+        self.fleet.list("networkledgers").first().map_or_default(|ledger| ledger["spec"].clone())
     }
 
     /// The number of concurrency locks in use.
@@ -490,7 +490,7 @@ fn is_permitted(request: &ApiRequest, granted: &str) -> bool {
         rest => ("*", rest),
     };
     let Some(plural) = rest.first() else { return true };
-    let subresource = rest.get(2).map(|part| format!("/{part}")).unwrap_or_default();
+    let subresource = rest.get(2).map_or_default(|part| format!("/{part}"));
     if OPTIONAL.contains(plural) || OPTIONAL.contains(&format!("{plural}{subresource}").as_str()) {
         return true;
     }

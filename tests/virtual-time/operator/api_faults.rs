@@ -17,9 +17,9 @@ use tokio::time::{Instant, sleep};
 const NODES: u8 = 3;
 const HUNG: &str = "full-nodes-1";
 /// The preset's: the operator restarts no pod that is younger.
-const WARM_UP: Duration = Duration::from_secs(5 * 60);
+const WARM_UP: Duration = Duration::from_mins(5);
 /// The preset's 3 minutes to detect the fault, as much again for a successor of the operator, and the restart.
-const REPAIRED_WITHIN: Duration = Duration::from_secs(10 * 60);
+const REPAIRED_WITHIN: Duration = Duration::from_mins(10);
 /// For how long a second restart must not follow. The operator retries a failed request sooner.
 const QUIET: Duration = Duration::from_secs(60);
 

@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use super::scenario::{FULL_NODES, MINUTE, Scenario};
 
 /// `guard.progress.within` of the presets.
-const PROGRESS_WITHIN: Duration = Duration::from_secs(20 * 60);
+const PROGRESS_WITHIN: Duration = Duration::from_mins(20);
 
 #[tokio::test(start_paused = true)]
 async fn node_that_catches_up_slowly_is_not_restarted() {

@@ -11,7 +11,7 @@ use super::{
 };
 
 /// `restart.cooldown` of the preset for full nodes. It doubles with each attempt.
-const COOLDOWN: Duration = Duration::from_secs(15 * 60);
+const COOLDOWN: Duration = Duration::from_mins(15);
 const POD: &str = "full-nodes-1";
 
 #[tokio::test(start_paused = true)]

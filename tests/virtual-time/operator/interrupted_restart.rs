@@ -18,7 +18,7 @@ fn classify_write(method: &Method, uri: &Uri) -> Option<String> {
     let mut parts =
         uri.path().split('/').skip_while(|part| !["noderemediations", "networkledgers", "pods"].contains(part));
     let resource = parts.next().filter(|_| method != Method::GET)?;
-    let subresource = parts.nth(1).map(|part| format!("/{part}")).unwrap_or_default();
+    let subresource = parts.nth(1).map_or_default(|part| format!("/{part}"));
     Some(format!("{method} {resource}{subresource}"))
 }
 

@@ -85,5 +85,5 @@ async fn cron_job_that_is_not_suspended_is_not_run_and_alerts() {
     let why = scenario.wait_until_blocked(FULL_NODES, POD, "CronJob").await;
     assert!(why.contains("resync") && why.contains("suspend: true"), "{why}");
     assert_ends_with_one_page(&scenario, &["page"]).await;
-    assert!(jobs(&scenario).is_empty());
+    assert_eq!(jobs(&scenario).len(), 0);
 }

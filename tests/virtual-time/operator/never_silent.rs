@@ -107,7 +107,7 @@ async fn rule_without_a_value_has_a_notice_after_an_hour() {
     let fields = json!({"rules": [rule], "telemetry": [{"name": "rpc", "cometbft": {"port": "rpc"}}, credit]});
     let scenario = Scenario::of_full_nodes(3, &fields).await;
     sleep(59 * MINUTE).await;
-    assert!(scenario.fleet.cluster.notices().is_empty());
+    assert_eq!(scenario.fleet.cluster.notices().len(), 0);
     let notice = wait_for_notice(&scenario, "firing").await;
     assert!(text(&notice["text"]).contains("full-nodes-0 has no value of custom/credit for rule low"), "{notice}");
     scenario.edit_policy(FULL_NODES, &json!({"rules": []})).await;

@@ -75,7 +75,7 @@ async fn trial_that_does_not_help_is_the_only_restart() {
     scenario.wait_for_phase(&trial.pod, "restart", "Failed").await;
     sleep(SEVERAL_EVALUATIONS).await;
     assert_eq!(scenario.removals().len(), 1, "{}", scenario.describe());
-    assert!(!scenario.pages().is_empty());
+    assert_ne!(scenario.pages().len(), 0);
 }
 
 #[tokio::test(start_paused = true)]

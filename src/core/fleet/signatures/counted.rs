@@ -55,7 +55,7 @@ impl Signatures {
     }
 
     pub(in crate::fleet) fn store_counters(&self, target: &TargetEntry) -> Vec<StoredCounter> {
-        self.find_counted(target).map(|key| key.counters.store()).unwrap_or_default()
+        self.find_counted(target).map_or_default(|key| key.counters.store())
     }
 
     pub(in crate::fleet) fn resume_counters(&mut self, target: &TargetEntry, stored: &[StoredCounter], now: Mono) {

@@ -123,7 +123,7 @@ pub(crate) fn exhausted(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// One change at a time per Service, so that each decision sees settled endpoints.
 pub(crate) fn one_at_a_time(facts: &Facts<'_>) -> Option<Blocked> {
-    let services = rotation_of(facts).map(Rotation::services).unwrap_or_default();
+    let services = rotation_of(facts).map_or_default(Rotation::services);
     ledger::rotation_refused(&facts.locks_of_others(), facts.policy, &facts.target.slot, &services)
         .and_then(Blocked::because)
 }

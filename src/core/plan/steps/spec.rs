@@ -188,7 +188,7 @@ impl Situation<'_> {
     }
 
     pub(super) fn repair_facts(&self, target: &TargetSnapshot) -> RepairFacts {
-        self.facts.of(&target.pod).map(|of| of.repair.clone()).unwrap_or_default()
+        self.facts.of(&target.pod).map_or_default(|of| of.repair.clone())
     }
 
     pub(super) fn find_signing_doubt(&self, target: &TargetSnapshot) -> Option<String> {

@@ -88,8 +88,7 @@ fn view(container: &raw::Container, raw::Pod { spec, status, .. }: &raw::Pod) ->
         name: container.name.clone(),
         image: container.image.clone(),
         running_image: own
-            .map(|own| if own.image_id.is_empty() { own.image.clone() } else { own.image_id.clone() })
-            .unwrap_or_default(),
+            .map_or_default(|own| if own.image_id.is_empty() { own.image.clone() } else { own.image_id.clone() }),
         restarted_by: own.and_then(|own| own.restarted_by.clone()),
         is_sidecar: container.restart_policy == "Always",
         ports: container.ports.iter().map(|port| port.number).take(super::MOST_PORTS).collect(),

@@ -122,11 +122,7 @@ fn last_turned(
     }
     let at = metadata.annotations.get(ROTATED_AT).and_then(|at| at.parse().ok()).map(Server);
     Some((
-        metadata
-            .annotations
-            .get(ROTATED_BY)
-            .map(|by| first_chars(by, LONGEST_REASON).to_owned())
-            .unwrap_or_default(),
+        metadata.annotations.get(ROTATED_BY).map_or_default(|by| first_chars(by, LONGEST_REASON).to_owned()),
         at,
     ))
 }

@@ -70,7 +70,7 @@ impl Node<'_> {
             _ if syncs => Condition::Syncing(self.height()),
             _ => Condition::Stuck(self.height()),
         };
-        let machine = self.pod.as_ref().map(|pod| pod.machine.clone()).unwrap_or_default();
+        let machine = self.pod.as_ref().map_or_default(|pod| pod.machine.clone());
         let (name, software, symptoms) = (self.name.clone(), self.software, Arc::new(symptoms));
         Some(Script { name, software, machine, container, condition, symptoms })
     }

@@ -115,7 +115,7 @@ impl Page {
     fn reroute(&mut self, escalation: Option<&Remediation>, step: &RerouteStep) {
         let written = escalation.and_then(|escalation| escalation.reroute.as_ref());
         let own = |is: fn(&Reroute) -> bool| written.is_some_and(is);
-        let after = step.after.map(|after| format!("after {} of failure, ", duration(after))).unwrap_or_default();
+        let after = step.after.map_or_default(|after| format!("after {} of failure, ", duration(after)));
         self.line(
             &format!("reroute: {after}out of its Services, by label or gate mainstay.dev/in-rotation"),
             escalation.is_some(),

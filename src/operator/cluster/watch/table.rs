@@ -215,7 +215,7 @@ mod tests {
         assert_eq!(table.invalid().len(), 1);
         assert_eq!((table.invalid()[0].why.as_str(), table.invalid()[0].uid.as_str()), ("nonsense", "u1"));
         assert!(table.apply(object("policy", "u1", "7")), "the object was corrected");
-        assert!(table.invalid().is_empty());
+        assert_eq!(table.invalid().len(), 0);
     }
 
     #[test]

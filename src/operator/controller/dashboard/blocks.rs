@@ -53,7 +53,7 @@ impl Blocks {
     /// What a validator did in the last blocks, and the height of the last one.
     pub(super) fn list_marks(&self, network: &str, address: &str) -> (Vec<Mark>, u64) {
         let list = |of: &Commits| (of.newest.iter().map(|commit| mark(commit, address)).collect(), of.height);
-        self.lock().get(network).map(list).unwrap_or_default()
+        self.lock().get(network).map_or_default(list)
     }
 
     pub(super) fn forget_unused(&self, now: Mono) {

@@ -39,7 +39,7 @@ fn restarts_after_failover(policy: &NodeHealthPolicy) -> bool {
 fn describe(policy: &NodeHealthPolicy, pod: &str) -> String {
     let mut targets = policy.status.iter().flat_map(|status| &status.targets);
     let blocked = targets.find(|target| target.pod == pod && !target.guard.is_empty());
-    let why = blocked.map(|of| format!(" ({})", of.guard_message)).unwrap_or_default();
+    let why = blocked.map_or_default(|of| format!(" ({})", of.guard_message));
     format!(
         "{pod} had stopped signing, and policy {} has not restarted it{why}. It may not sign after the next failover: \
          restart it with `kubectl -n {} delete pod {pod}`",

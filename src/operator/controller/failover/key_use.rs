@@ -125,7 +125,7 @@ pub async fn warn(ctx: &Context, group: &FailoverGroup, before: &KeyUse, now: &K
 
 /// The namespaces whose pods have a part in the failovers of a network.
 fn allowed_by(ctx: &Context, network: &str) -> Vec<String> {
-    ctx.stores.networks.get("", network).map(|of| of.spec.allowed_namespaces.clone()).unwrap_or_default()
+    ctx.stores.networks.get("", network).map_or_default(|of| of.spec.allowed_namespaces.clone())
 }
 
 /// The pods of all groups by namespace and name, each with its group and member.
@@ -209,7 +209,8 @@ fn describe_release(pod: &PodView) -> Option<String> {
     // A member may have no policy that says which container is the node.
     let servers = pod.details.containers.iter().filter(|of| !of.is_sidecar && !of.ports.is_empty());
     let images: Vec<_> = servers.map(|container| &*container.image).collect();
-    Some(format!(" with revision {} and {}", pod.revision()?, images.join(", "))).filter(|_| !images.is_empty())
+    let revision = pod.revision()?;
+    (!images.is_empty()).then(|| format!(" with revision {revision} and {}", images.join(", ")))
 }
 
 /// The watched validators outside of all groups whose keys are unknown: one that is down may come back with this key.
@@ -238,7 +239,7 @@ pub fn list_unanswered(
 fn list_declared_users(ctx: &Context, group: &FailoverGroup, keys: &BTreeSet<&str>) -> BTreeSet<String> {
     let (fleet, namespace) = (ctx.fleet(), own_name(group).0);
     let chain = fleet.network_plan(&group.spec.network).filter(|chain| chain.family == Family::EthereumConsensus);
-    let mut pods = chain.map(|chain| fleet.pods_of_chain(&chain, None)).unwrap_or_default();
+    let mut pods = chain.map_or_default(|chain| fleet.pods_of_chain(&chain, None));
     pods.retain(|watched| {
         watched.declared_keys().any(|key| keys.contains(key.to_lowercase().trim_start_matches("0x")))
     });

@@ -47,7 +47,7 @@ pub fn excuse_former_key(
         && let Some((_, pods)) = find_former(&controller.ctx, group)
     {
         let names: BTreeSet<_> = pods.iter().map(|pod| format!("{}/{}", pod.namespace, pod.name)).collect();
-        let keys = seen.map(|seen| seen.facts.next_keys.clone()).unwrap_or_default();
+        let keys = seen.map_or_default(|seen| seen.facts.next_keys.clone());
         memory.key = key_use::of(&controller.ctx, &controller.keys, group, None, &keys, &names);
     }
 }

@@ -261,7 +261,7 @@ pub(super) fn review(
     }
     over.extend(list_shared_pages(known).map(|(key, since)| about_policy(key, since.0, None)));
     over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
-    let message = shared.map(|shared| shared.text.replace('\n', "; ")).unwrap_or_default();
+    let message = shared.map_or_default(|shared| shared.text.replace('\n', "; "));
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
     Reviewed { listed, incidents, paged, down, had_pods: outages.had_pods(), firing, over, next }
 }

@@ -90,15 +90,15 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
     };
     let findings = health.findings.iter().filter(|of| !is_repeated(of));
     let evidence = findings.map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
-    let due = facts.triggers.first().map(|trigger| trigger.evidence.clone()).unwrap_or_default();
+    let due = facts.triggers.first().map_or_default(|trigger| trigger.evidence.clone());
     let evidence =
         [evidence, health.unknown.clone(), due].into_iter().find(|of| !of.is_empty()).unwrap_or_default();
     let diagnosis = facts.outage.diagnosis.as_ref();
     let mut status = TargetStatus {
         pod: facts.pod.clone(),
-        cause: diagnosis.map(|of| of.cause.name().to_owned()).unwrap_or_default(),
-        cause_message: diagnosis.map(|of| of.evidence.clone()).unwrap_or_default(),
-        advice: diagnosis.map(|of| of.advise(pod_kind)).unwrap_or_default(),
+        cause: diagnosis.map_or_default(|of| of.cause.name().to_owned()),
+        cause_message: diagnosis.map_or_default(|of| of.evidence.clone()),
+        advice: diagnosis.map_or_default(|of| of.advise(pod_kind)),
         verdict: health.kind.name().to_owned(),
         since: Some(time(now.wall_of(health.since))),
         evidence: evidence.chars().take(MOST_TEXT).collect(),
@@ -251,10 +251,10 @@ pub(super) async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut s
     (status.outages, status.answered_before, status.learned_ports, status.history, status.waits) =
         Default::default();
     (status.incidents, status.paged_incidents) =
-        (Vec::new(), known.map(|of| of.paged_incidents.clone()).unwrap_or_default());
+        (Vec::new(), known.map_or_default(|of| of.paged_incidents.clone()));
     (status.signers, status.replicas) =
-        known.map(|known| (known.signers.clone(), known.replicas.clone())).unwrap_or_default();
-    status.expected_duties = known.map(|known| known.expected_duties.clone()).unwrap_or_default();
+        known.map_or_default(|known| (known.signers.clone(), known.replicas.clone()));
+    status.expected_duties = known.map_or_default(|known| known.expected_duties.clone());
     for target in &mut status.targets {
         (target.cause, target.cause_message, target.advice) = Default::default();
     }
@@ -273,7 +273,7 @@ fn healthy(policy: &Policy, status: &NodeHealthPolicyStatus, had_pods: bool) -> 
     let counts = status.counts;
     let causes = status.targets.iter().filter(|target| !target.cause.is_empty());
     let causes = listed(causes.map(|target| format!("{}: {}", target.pod, target.cause)));
-    let causes = causes.map(|causes| format!("; {causes}")).unwrap_or_default();
+    let causes = causes.map_or_default(|causes| format!("; {causes}"));
     let counted = format!("{} of {} targets are healthy{causes}", counts.healthy, counts.targets);
     let (holds, reason, message) = if counts.targets == 0 {
         let (namespace, labels) = (&policy.id.namespace, policy.selector.notation());

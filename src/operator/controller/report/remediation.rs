@@ -64,8 +64,7 @@ fn explain(object: &NodeRemediation, entry: &Entry) -> String {
     let change = super::step_texts::describe_change(object).filter(|_| is_proposal);
     let is_untaken = matches!(entry.phase, Phase::Acting | Phase::Withdrawn | Phase::Superseded);
     let words = if is_untaken { "the step was already taken" } else { "the same" };
-    let others =
-        super::step_texts::describe_batch(object).map(|pods| format!("; {words} for {pods}")).unwrap_or_default();
+    let others = super::step_texts::describe_batch(object).map_or_default(|pods| format!("; {words} for {pods}"));
     change.map_or_else(|| entry.message.clone(), |change| format!("{}: {change}", entry.message)) + &others
 }
 
@@ -120,7 +119,7 @@ pub fn transition(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: N
 fn sinks(ctx: &Context, object: &NodeRemediation) -> Vec<String> {
     let namespace = object.metadata.namespace.as_deref().unwrap_or_default();
     let policy = ctx.stores.policies.get(namespace, &object.spec.policy.name);
-    policy.map(|policy| ctx.choose_sinks(&policy.metadata, &policy.spec.notify)).unwrap_or_default()
+    policy.map_or_default(|policy| ctx.choose_sinks(&policy.metadata, &policy.spec.notify))
 }
 
 pub(super) fn uid(object: &NodeRemediation) -> String {

@@ -107,7 +107,7 @@ pub(super) fn summary(last: &NodeRemediation, steps: &[&NodeRemediation], now: T
         1 => format!("{} works", step.pod),
         count => format!("{count} pods of policy {} work", last.spec.policy.name),
     };
-    let cause = account.name_cause().map(|cause| format!(" ({cause})")).unwrap_or_default();
+    let cause = account.name_cause().map_or_default(|cause| format!(" ({cause})"));
     Notice {
         dedupe_key: format!("{}/{incident}/summary", last.spec.policy.uid),
         severity: Severity::Notify,

@@ -115,7 +115,7 @@ pub(super) fn status(ctx: &Context, network: &NetworkSnapshot, now: Now) -> [Opt
         network
             .upgrade
             .as_ref()
-            .map(|(upgrade, _)| status(upgrade, Some(due_at).filter(|_| network.until_upgrade > 0))),
+            .map(|(upgrade, _)| status(upgrade, (network.until_upgrade > 0).then_some(due_at))),
         network.passed_upgrade.as_ref().filter(|_| is_current).map(|upgrade| status(upgrade, None)),
     ]
 }

@@ -117,7 +117,7 @@ impl Group {
                 pod: member.pod_name(),
                 signing: signer.filter(|(holder, _)| *holder == member.name).map(|(_, signing)| signing),
                 can_take_over: status.is_some_and(|of| of.fit),
-                message: status.map(|of| of.message.clone()).unwrap_or_default(),
+                message: status.map_or_default(|of| of.message.clone()),
             }
         });
         Self {

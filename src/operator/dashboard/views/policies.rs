@@ -78,7 +78,7 @@ impl PolicySummary {
             role: spec.role,
             mode: spec.mode,
             looks: count_by_health([policy]),
-            counts: policy.status.as_ref().map(|status| status.counts).unwrap_or_default(),
+            counts: policy.status.as_ref().map_or_default(|status| status.counts),
             steps,
             protection: policy.status.iter().flat_map(|status| status.protection.clone()).collect(),
             limitations: limitations.collect(),

@@ -107,7 +107,7 @@ async fn alerts_of_a_former_leader_are_ended_when_over() {
     assert_eq!(posts, BTreeSet::from([("stands".to_owned(), true), ("over".to_owned(), false)]));
     // Another replica leads now, which repeats and ends the active alerts.
     notifier.hand_over();
-    sleep(Duration::from_secs(900)).await;
+    sleep(Duration::from_mins(15)).await;
     assert_eq!(firing(&sink), 1);
     assert!(sink.posts().iter().all(|(key, firing, _)| *firing || key == "over"));
 }

@@ -24,7 +24,7 @@ use crate::{
 
 pub const MINUTE: i64 = 60_000;
 /// Enough for a preset's wait, the start of a new pod, and its way to the head.
-const PATIENCE: Duration = Duration::from_secs(900);
+const PATIENCE: Duration = Duration::from_mins(15);
 
 /// Where a program offers JSON-RPC.
 #[derive(Clone, Copy)]

@@ -21,7 +21,7 @@ use crate::{
 };
 
 /// Of a client that Hermes does not update.
-pub const SHORT_TRUST: Duration = Duration::from_secs(12 * 60);
+pub const SHORT_TRUST: Duration = Duration::from_mins(12);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Setup {

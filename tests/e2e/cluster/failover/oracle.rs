@@ -84,7 +84,7 @@ fn against_records(lines: &[Line], records: &[Record]) -> Vec<Violation> {
     let mut violations = conflicts(lines);
     for Line { epoch, height, activation, .. } in lines {
         let (epoch, height) = (*epoch, *height);
-        let activation = u128::from_str_radix(activation, 16).map(Activation).unwrap_or_default();
+        let activation = u128::from_str_radix(activation, 16).map_or_default(Activation);
         let term = Term { epoch: Epoch(epoch), activation };
         let Some(Owned { floor, ceiling, bound }) = owned.get(&term) else {
             violations.push(Violation::NoSuchEpoch { epoch, height });

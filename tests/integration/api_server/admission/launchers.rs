@@ -264,9 +264,7 @@ async fn launcher_claims_once_and_seals(example: &Example) {
         merge(&mut object["status"], &patch);
         send(client, "PUT", &format!("{}?dryRun=All", record_path()), "application/json", &object).await
     };
-    example
-        .write_record(|none| none.map_or(Record::adopted(Epoch(0), Activation(1), Height(100)), |record| record))
-        .await;
+    example.write_record(|none| none.unwrap_or(Record::adopted(Epoch(0), Activation(1), Height(100)))).await;
     example.apply_event(offer(&a, 2)).await;
     let error = try_write(&mine, json!({"sealed": 100})).await.unwrap_err();
     assert!(error.contains("this update is not allowed"), "a seal of an unclaimed term: {error}");

@@ -173,7 +173,7 @@ fn disk_that_is_over_half_full_is_refused_and_they_return_on_a_full_one() {
         fs::write(pod.path("home").join(file), "n".repeat(9 << 20)).unwrap_err();
         pod.order_back("b", "a-1");
         assert_eq!(pod.start(), None);
-        assert!(pod.files("home") == before);
+        assert_eq!(pod.files("home"), before);
     }
 }
 

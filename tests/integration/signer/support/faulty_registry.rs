@@ -116,6 +116,7 @@ fn unanswered<T>() -> Result<T, RegistryError> {
     Err(RegistryError::Failed("no answer".into()))
 }
 
+#[expect(clippy::unused_async_trait_impl, reason = "it answers when it is polled, like the real one")]
 impl Registry for FaultyRegistry {
     async fn read(&self) -> Result<Seen, RegistryError> {
         let mut state = self.0.lock().unwrap();

@@ -282,7 +282,8 @@ impl Cluster {
             return;
         }
         let epoch = record.term.epoch;
-        let to = Some(self.rng.usize(..self.members.len())).filter(|_| self.rng.one_in(2));
+        let member = self.rng.usize(..self.members.len());
+        let to = self.rng.one_in(2).then_some(member);
         let name = to.map(|to| self.members[to].pod.member.clone());
         self.order(Kind::Switch(name), epoch);
     }

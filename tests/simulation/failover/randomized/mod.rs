@@ -194,6 +194,6 @@ mod show {
     fn one_run() {
         let (seed, scenario) = (crate::seeds::seed_to_show(), Scenario::from_environment());
         println!("{}", describe_run(seed, scenario));
-        assert!(run(seed, scenario, false).0.oracle.violations.is_empty());
+        assert_eq!(run(seed, scenario, false).0.oracle.violations, [""; 0]);
     }
 }

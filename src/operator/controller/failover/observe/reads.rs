@@ -120,7 +120,7 @@ pub async fn read_group(
     };
     let record = identity.as_ref().and_then(Identity::readable);
     let spec = identity.as_ref().and_then(|identity| identity.spec.as_ref().ok());
-    let next_keys = spec.map(|spec| additional_keys(name, spec)).unwrap_or_default();
+    let next_keys = spec.map_or_default(|spec| additional_keys(name, spec));
     let may_begin =
         record.is_some_and(|record| record.holder().is_none()) && members.iter().any(|one| one.rank.is_ok());
     let shared_keys = find_shared_keys(ctx, name, &next_keys, may_begin).await?;

@@ -42,7 +42,7 @@ fn keys_of(identity: &SigningIdentity) -> IdentityKeys {
         identity: identity.name_any(),
         group: format!("{}/{}", spec.namespace, spec.group),
         listed: spec.additional_keys.clone(),
-        of_term: status.map(|status| status.additional_keys.clone()).unwrap_or_default(),
+        of_term: status.map_or_default(|status| status.additional_keys.clone()),
         term_is_over: status.is_some_and(|status| status.phase == SigningPhase::Fenced),
     }
 }

@@ -1,5 +1,10 @@
 //! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::plan::steps`.
 
+#![expect(
+    clippy::unused_async_trait_impl,
+    reason = "steps that only read the caches share a trait with those that wait"
+)]
+
 mod clear_packets;
 mod dial_peers;
 mod failover;
