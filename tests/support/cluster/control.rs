@@ -21,8 +21,11 @@ pub fn launcher() -> PathBuf {
         return path.into();
     }
     let me = std::env::current_exe().expect("the path of this program");
-    let profile = me.parent().and_then(Path::parent).expect("a target folder");
-    profile.join("examples/cluster")
+    // How deep a test binary lies below the folder of its profile depends on the release of Cargo.
+    let mut places = me.ancestors().map(|folder| folder.join("examples/cluster"));
+    places
+        .find(|place| place.is_file())
+        .expect("the launcher is not built: cargo build --workspace --example cluster")
 }
 
 /// Runs the launcher and returns its output.
