@@ -274,6 +274,12 @@ mod tests {
     const AT_THE_MERGE: Watermark =
         Watermark { vote: Some(Vote { source: 146_874, target: 146_875 }), slot: Some(4_700_013) };
 
+    /// Records of earlier releases have these names.
+    #[test]
+    fn key_is_named_by_the_start_of_its_sha256_in_lower_case() {
+        assert_eq!(digest("abc"), "ba7816bf8f01cfea");
+    }
+
     #[test]
     fn seal_hands_over_the_exports_of_a_thousand_keys_and_other_keys_get_the_clock() {
         let keys: Vec<_> = (0..1_000).map(|number| format!("{number:096x}")).collect();

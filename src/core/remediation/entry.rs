@@ -161,7 +161,7 @@ mod tests {
         assert_eq!(first, name("p", "full-1", "u", 1));
         let others = [name("q", "full-1", "u", 1), name("p", "full-1", "v", 1), name("p", "full-1", "u", 2)];
         assert!(others.iter().all(|other| *other != first));
-        assert!(first.starts_with("full-1-"));
+        assert_eq!(first, "full-1-2f36f1d1a5", "another release must give the same attempt the same name");
     }
 
     #[test]

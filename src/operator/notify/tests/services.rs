@@ -167,6 +167,8 @@ fn pagerduty_joins_the_events_of_one_alert() {
     }
     let long = keys(&posts);
     assert!(long[0] != long[1] && long.iter().all(|key| key.as_str().unwrap().len() <= 255));
+    // A later release must be able to resolve the alert.
+    assert_eq!(long[0], "mainstay/f5e724b7ec29dcb7c6c3cccb99573f0a17040f46861b5cb32f049f8fd74ce47d");
 }
 
 fn file(text: &str) -> NamedTempFile {
