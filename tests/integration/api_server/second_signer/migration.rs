@@ -22,6 +22,9 @@ async fn former_validator_is_not_paged_while_it_runs_or_when_it_has_ended() {
         .await;
     let mut former = pod(NAMESPACE, "former-0", "former", group.node.address);
     former["metadata"]["ownerReferences"] = json!([{"apiVersion": "apps/v1", "kind": "StatefulSet", "name": "former", "uid": "1", "controller": true}]);
+    // The namespace of a group admits only restricted pods.
+    former["spec"]["containers"][0]["securityContext"] = json!({"allowPrivilegeEscalation": false, "runAsNonRoot": true,
+        "capabilities": {"drop": ["ALL"]}, "seccompProfile": {"type": "RuntimeDefault"}});
     let path = run_pod(admin, &former, group.node.address).await;
     let policy = json!({"apiVersion": "mainstay.dev/v1alpha1", "kind": "NodeHealthPolicy",
         "metadata": {"name": "former", "namespace": NAMESPACE},
