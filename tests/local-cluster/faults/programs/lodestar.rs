@@ -45,7 +45,9 @@ const OF_VALIDATOR: &[Fault] = &[
 fn install(shell: &mut Shell) -> Result<()> {
     let script = find_provided("PROGRAM_LODESTAR")?;
     shell.share(script.ancestors().nth(2).ok_or("Lodestar is not in node_modules")?, "node_modules")?;
-    shell.share(&find_provided("PROGRAM_NODE")?, "bin/node")?;
+    let node = find_provided("PROGRAM_NODE")?;
+    shell.share(&node, "bin/node")?;
+    shell.share(&node.with_file_name("../lib"), "lib")?;
     let keystores = Path::new(env!("CARGO_MANIFEST_DIR")).with_file_name("e2e/chains/lodestar/keystores.mjs");
     shell.share(&keystores, "keystores.mjs")
 }
