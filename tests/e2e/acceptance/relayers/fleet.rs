@@ -92,6 +92,9 @@ impl Fleet {
         let (namespace, manifests) = (fleet.scenario.namespace.clone(), fleet.manifests.clone());
         apply_by_force(&namespace, &manifests);
         let sync = Repeated::start(Duration::from_secs(10), move || apply_by_force(&namespace, &manifests));
+        // Hermes 1.10 looks for pending packets before it subscribes to events, and never sees one that is sent in between.
+        let read_log = || kubectl(&["-n", &fleet.scenario.namespace, "logs", &fleet.relayer_pod()]).ok();
+        wait_for("the start of Hermes", || read_log().filter(|log| log.contains("Hermes has started")));
         fleet.transfers.send();
         fleet.transfers.assert_each_arrives_once(1);
 
