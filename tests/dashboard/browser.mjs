@@ -14,19 +14,19 @@ const patiently = { timeout: PATIENCE };
 async function checkFailover(address) {
   const story = await open(`${address}/`);
   await story.evaluate(() => (window.isKept = true));
-  const matter = story.locator(".matter", { hasText: /signer-[ab]-0 does not/ });
-  await matter.getByText("Failing over").waitFor(patiently);
-  await checkPage("failover-network", `${address}/networks/cosmos`, [".matter", "#groups .box", "#validators .strip"]);
-  await checkPage("failover-first", `${address}/`, [".matter"]);
-  await matter.getByText(/member [ab] signs/).waitFor(patiently);
-  await matter.getByText("failed over").waitFor(patiently);
+  const problem = story.locator(".problem", { hasText: /signer-[ab]-0 does not/ });
+  await problem.getByText("Failing over").waitFor(patiently);
+  await checkPage("failover-network", `${address}/networks/cosmos`, [".problem", "#groups .box", "#validators .strip"]);
+  await checkPage("failover-first", `${address}/`, [".problem"]);
+  await problem.getByText(/member [ab] signs/).waitFor(patiently);
+  await problem.getByText("failed over").waitFor(patiently);
   check(await story.evaluate(() => window.isKept), "the failover was followed without a reload");
-  check((await story.locator(".matter").count()) === 1, "the failover is one entry");
-  check(!/failover is blocked/.test(await matter.textContent()), "it does not read as a blocked one");
+  check((await story.locator(".problem").count()) === 1, "the failover is one entry");
+  check(!/failover is blocked/.test(await problem.textContent()), "it does not read as a blocked one");
   const [target, incident] = await Promise.all(
     ["#attention h3 a", "#incidents tbody a"].map((link) => story.locator(link).first().evaluate((of) => of.href)),
   );
-  await checkPage("failed-over-first", `${address}/`, [".matter", "#worth .card"]);
+  await checkPage("failed-over-first", `${address}/`, [".problem", "#worth .card"]);
   await checkPage("failed-over-network", `${address}/networks/cosmos`, ["#groups .box"]);
   await checkPage("failed-over-target", target, [".steps", "#blocks .strip", ".charts svg"]);
   await checkPage("failed-over-incident", incident, [".steps"]);

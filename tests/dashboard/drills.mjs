@@ -28,13 +28,13 @@ await run(async () => {
     await drill.play(90);
     await checkPage("before-upgrade-network", network, ["#upgrade time[data-left]", "#upgrade .box"]);
     await drill.playUntil("/", hasStep("upgrade", "running"));
-    await checkPage("upgrade-first", first, [".matter"]);
-    await checkPage("upgrade-network", network, [".matter", "#upgrade .box"]);
+    await checkPage("upgrade-first", first, [".problem"]);
+    await checkPage("upgrade-network", network, [".problem", "#upgrade .box"]);
   });
   await play("repair-resync", async (drill, { first, targets }) => {
     await drill.playUntil("/", hasStep("resync", "running"));
     await drill.play(20);
-    await checkPage("resync-first", first, [".matter"]);
+    await checkPage("resync-first", first, [".problem"]);
     await checkPage("resync-target", `${targets}/nodes-1`, [".steps .running", ".steps .ahead", ".charts svg"]);
     await drill.playUntil("/", (view) => view.worth.ended === 1 && view.attention.length === 0);
     await checkPage("resynced-first", first, ["#worth .card"]);

@@ -83,7 +83,7 @@ export async function checkPage(name, url, shown = []) {
       const found = await page.evaluate(findLayoutFaults);
       const { violations } = await page.evaluate(() => axe.run());
       found.push(...violations.map((of) => `axe ${of.id}: ${of.nodes[0].html.slice(0, 160)}`));
-      const problem = page.locator(".matter, #story .account").first();
+      const problem = page.locator(".problem, #story .account").first();
       if ((await problem.count()) > 0 && (await problem.boundingBox()).y > 400) found.push("the problem does not come first");
       check(found.length === 0, `${name} at ${width} px, ${colorScheme} ${found.join("; ")}`);
       if (!screenshots) continue;

@@ -42,8 +42,8 @@ await run(async () => {
     let target;
     for (const [caption, holds, place, top] of FRAMES) {
       await drill.playUntil("/", holds);
-      const [matter] = (await (await fetch(`${address}/api/`)).json()).attention;
-      target ??= `targets/${matter.namespace}/${matter.policy}/${matter.pod}`;
+      const [problem] = (await (await fetch(`${address}/api/`)).json()).attention;
+      target ??= `targets/${problem.namespace}/${problem.policy}/${problem.pod}`;
       for (const [colorScheme, frames] of Object.entries(strips)) {
         const page = await open(`${address}/${place && target}`, { viewport: PHONE, colorScheme, reducedMotion: "reduce" });
         await page.locator(top).evaluate((part) => scrollTo(0, part.getBoundingClientRect().top - 14));
