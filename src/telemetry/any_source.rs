@@ -138,8 +138,8 @@ impl AnySource {
         let at = |port: &PortName, path: &str| Endpoint::new(client.clone(), url(port, path), timeout);
         let stale_after = Duration::from_millis(source.stale_after());
         let endpoint = |port: &PortName| at(port, &source.options.path).with_stale_after(stale_after);
-        let on_chain = |matter| {
-            Self::OnChain(Box::new(OnChain::new(client, family, references, chain.clone(), matter, timeout)))
+        let on_chain = |query| {
+            Self::OnChain(Box::new(OnChain::new(client, family, references, chain.clone(), query, timeout)))
         };
         let simple = |port: &PortName, api| Self::Simple(Box::new(Simple::new(endpoint(port), api)));
         let mut source = match &source.kind {

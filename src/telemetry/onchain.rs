@@ -55,7 +55,7 @@ pub struct OnChain {
     /// RPC and, if there is one, REST API of each reference.
     references: Vec<(Endpoint, Option<Endpoint>)>,
     chain: Expected,
-    matter: OnChainQuery,
+    query: OnChainQuery,
     runway: Runway,
     /// The last values of a feed and their time, if it was not overdue.
     fresh_feed: Option<(Mono, Vec<(Signal, Value)>)>,
@@ -88,12 +88,12 @@ impl OnChain {
         family: Family,
         references: &[Reference],
         chain: Expected,
-        matter: OnChainQuery,
+        query: OnChainQuery,
         timeout: Duration,
     ) -> Self {
         let endpoint = |url: &String| Endpoint::new(client.clone(), Ok(url.clone()), timeout);
         let references = references.iter().map(|of| (endpoint(&of.url), of.rest.as_ref().map(endpoint))).collect();
-        Self { family, references, chain, matter, runway: Runway::default(), fresh_feed: None }
+        Self { family, references, chain, query, runway: Runway::default(), fresh_feed: None }
     }
 
     /// The answer of the first reference that has a recent one, or else the newest.
@@ -122,7 +122,7 @@ impl OnChain {
 
     async fn reported(&self, session: &Session<'_>) -> Result<Answer, AskError> {
         self.verify(session).await?;
-        match &self.matter {
+        match &self.query {
             OnChainQuery::Feed { contract, heartbeat } => feed(session, contract, *heartbeat).await,
             OnChainQuery::Wallet { address, denom, decimals } => {
                 let smallest = self.balance(session, address, denom).await?;
@@ -190,14 +190,14 @@ impl OnChain {
 
 impl Source for OnChain {
     fn signals(&self) -> &[Signal] {
-        match self.matter {
+        match self.query {
             OnChainQuery::Feed { .. } => FEED,
             OnChainQuery::Wallet { .. } => WALLET,
         }
     }
 
     async fn poll(&mut self, clock: &dyn Clock, _asks: &[u64]) -> Poll {
-        let signals = match self.matter {
+        let signals = match self.query {
             OnChainQuery::Feed { .. } => FEED,
             OnChainQuery::Wallet { .. } => WALLET,
         };
@@ -267,8 +267,8 @@ mod tests {
 
     fn wallet() -> OnChain {
         let client = Client::new(Reach::Anywhere, &[]).expect("a client");
-        let matter = OnChainQuery::Wallet { address: "a".into(), denom: String::new(), decimals: 6 };
+        let query = OnChainQuery::Wallet { address: "a".into(), denom: String::new(), decimals: 6 };
         let timeout = Duration::from_secs(1);
-        OnChain::new(&client, Family::CometBFT, &[], Expected::any(), matter, timeout)
+        OnChain::new(&client, Family::CometBFT, &[], Expected::any(), query, timeout)
     }
 }

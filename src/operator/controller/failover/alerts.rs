@@ -37,7 +37,7 @@ struct FailoverAlert {
 }
 
 /// What an operator has to know now, beside the use of the key. `silent`: for how long no member could be seen to sign.
-fn matter(
+fn find_alert(
     group: &FailoverGroup,
     record: Option<&Record>,
     status: &Result<Status, Failed>,
@@ -237,18 +237,18 @@ fn firing(
         title: "this site has ordered a takeover from another",
         text,
     });
-    let matters = [
+    let found = [
         takeover,
         lost_site,
         double_signed,
-        matter(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
+        find_alert(group, record, status, silent, memory.finalizer_removed).or(unnoticed),
         key,
         missing_key,
         unknown_request,
         not_restarted,
         no_standby,
     ];
-    Some(matters.into_iter().flatten().map(|matter| notice(group, epoch, &matter, at)).collect())
+    Some(found.into_iter().flatten().map(|alert| notice(group, epoch, &alert, at)).collect())
 }
 
 fn describe_unknown_request(pod: &str) -> FailoverAlert {
@@ -271,7 +271,7 @@ pub(super) fn explain_missing_standby(group: &FailoverGroup) -> Option<String> {
     (!standbys.is_empty() && standbys.iter().all(|member| !member.fit)).then(|| reasons.join("; "))
 }
 
-fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at: jiff::Timestamp) -> Notice {
+fn notice(group: &FailoverGroup, epoch: Option<u64>, alert: &FailoverAlert, at: jiff::Timestamp) -> Notice {
     let (namespace, name) = own_name(group);
     let labels = alert_labels([
         (AlertLabel::Network, group.spec.network.clone()),
@@ -280,29 +280,29 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, matter: &FailoverAlert, at:
     ]);
     let term = epoch.map_or_else(|| "none".into(), |epoch| epoch.to_string());
     // The takeover must not page a second time.
-    let key_term = if matches!(matter.kind, FailoverAlertKind::SiteLost | FailoverAlertKind::TakenOver) {
+    let key_term = if matches!(alert.kind, FailoverAlertKind::SiteLost | FailoverAlertKind::TakenOver) {
         "none"
     } else {
         &term
     };
-    let height = if matter.text.contains(HEAD_PLACEHOLDER) {
+    let height = if alert.text.contains(HEAD_PLACEHOLDER) {
         format!(". `mainstay status -n {namespace}` shows this command with the current height")
     } else {
         String::new()
     };
     Notice {
-        dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, matter.kind.name()),
+        dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, alert.kind.name()),
         // A member signs meanwhile.
         severity: if matches!(
-            matter.kind,
+            alert.kind,
             FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby | FailoverAlertKind::TakenOver
         ) {
             Severity::Notify
         } else {
             Severity::Page
         },
-        title: format!("{namespace}/{name}, signing term {term}: {}", matter.title),
-        text: format!("{}{height}. Details: `kubectl -n {namespace} describe fog {name}`", matter.text),
+        title: format!("{namespace}/{name}, signing term {term}: {}", alert.title),
+        text: format!("{}{height}. Details: `kubectl -n {namespace} describe fog {name}`", alert.text),
         labels,
         cause: None,
         incident: None,
@@ -348,8 +348,8 @@ mod tests {
     fn silence_fires_after_a_minute_and_a_missing_finalizer_at_once() {
         let (group, record) = (group(), Record::adopted(Epoch(1), Activation(2), Height(3)));
         let found = |state, silent, no_finalizer| {
-            let matter = matter(&group, Some(&record), &Ok(Status::new(state, "")), silent, no_finalizer)?;
-            Some((matter.kind.name(), matter.text))
+            let alert = find_alert(&group, Some(&record), &Ok(Status::new(state, "")), silent, no_finalizer)?;
+            Some((alert.kind.name(), alert.text))
         };
         for state in [State::NoneFit, State::NotUp, State::Ahead, State::RecordGone] {
             assert!(!state.is_calm(), "{state:?} is an alert after a minute");

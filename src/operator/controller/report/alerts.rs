@@ -44,31 +44,31 @@ impl Subject {
     /// The alerts that are active by the conditions `next`, and those that were active by `known` and no longer are.
     pub(super) fn alerts(
         &self,
-        matters: &[ConditionAlert<'_>],
+        definitions: &[ConditionAlert<'_>],
         next: &[Condition],
         known: &[Condition],
         now: Now,
     ) -> (Vec<Alert>, Vec<Alert>) {
         let (mut firing, mut over) = (Vec::new(), Vec::new());
-        for matter in matters {
+        for definition in definitions {
             let stands = |conditions: &[Condition]| {
-                let found = matter.kind.find_true(conditions)?;
+                let found = definition.kind.find_true(conditions)?;
                 let since = found.last_transition_time.0;
-                (now.wall.0 - since.as_millisecond() >= matter.after).then(|| {
+                (now.wall.0 - since.as_millisecond() >= definition.after).then(|| {
                     // As a standby, a member that does not sign looks healthy, and has no page of its own.
                     let (severity, cause) = if found.reason == ConditionReason::NotSigning.name() {
                         (Severity::Page, Some(Cause::BadRelease))
                     } else {
-                        (matter.severity, matter.cause)
+                        (definition.severity, definition.cause)
                     };
                     let mut alert = self.notice(
-                        matter.key.name(),
-                        (severity, matter.title),
+                        definition.key.name(),
+                        (severity, definition.title),
                         found.message.clone(),
                         since,
                         cause,
                     );
-                    alert.notice.can_wait = matter.kind == ConditionType::Recurring;
+                    alert.notice.can_wait = definition.kind == ConditionType::Recurring;
                     alert
                 })
             };
@@ -204,7 +204,7 @@ mod tests {
         };
         let subject =
             Subject { uid: "p".into(), name: "policy a/b".into(), labels: BTreeMap::new(), sinks: Vec::new() };
-        let matters = [ConditionAlert {
+        let definitions = [ConditionAlert {
             kind: ConditionType::Conflict,
             key: ConditionType::Conflict,
             after: 5 * MINUTE,
@@ -215,7 +215,7 @@ mod tests {
         let at = |minutes: i64| Now { mono: Mono(0), wall: Wall(minutes * MINUTE), server: Server(0) };
         let (yes, no) = ([condition("True")], [condition("False")]);
         let counts = |next: &[Condition], known: &[Condition], minutes| {
-            let (firing, over) = subject.alerts(&matters, next, known, at(minutes));
+            let (firing, over) = subject.alerts(&definitions, next, known, at(minutes));
             (firing.len(), over.len())
         };
         assert_eq!(counts(&yes, &yes, 5), (0, 0));

@@ -258,13 +258,13 @@ fn alert(
         |split| split.had_majority,
     ) && policies.iter().all(|policy| policy.network != *name || policy.pages());
     let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
-    for mut matter in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
-        if follows_page_about_upgrade(matter.kind, if holds(matter.kind) { next } else { known }) {
-            matter.severity = Severity::Notify;
+    for mut definition in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
+        if follows_page_about_upgrade(definition.kind, if holds(definition.kind) { next } else { known }) {
+            definition.severity = Severity::Notify;
         }
-        let account = incidents.iter().find(|of| of.condition == matter.kind.name()).map(Account::of_status);
-        let is_minority = matter.kind == ConditionType::Diverged && pods_are_paged;
-        let (mut active, mut ended) = subject.alerts(&[matter], next, known, now);
+        let account = incidents.iter().find(|of| of.condition == definition.kind.name()).map(Account::of_status);
+        let is_minority = definition.kind == ConditionType::Diverged && pods_are_paged;
+        let (mut active, mut ended) = subject.alerts(&[definition], next, known, now);
         // Under the same key, a sink that takes only pages would never get the end of an earlier one.
         for alert in active.iter_mut().chain(&mut ended).filter(|_| is_minority) {
             alert.notice.dedupe_key.push_str("/minority");
