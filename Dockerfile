@@ -1,6 +1,6 @@
 # The operator's image, for all platforms of the two base images:
 #
-#   docker buildx build --platform linux/amd64,linux/arm64 --tag registry.example.org/mainstay:0.4.0 --push .
+#   docker buildx build --platform linux/amd64,linux/arm64 --tag registry.example.org/mainstay:0.5.0 --push .
 #
 # Each platform is built natively or under emulation: slower than a cross compiler, but without additional configuration.
 # `make image` and `make dist` pack the same binary without a container engine.

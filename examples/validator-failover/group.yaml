@@ -108,7 +108,7 @@ spec:
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
       initContainers:
       - name: mainstay-prepare
-        image: "mainstay:0.4.0"
+        image: "mainstay:0.5.0"
         args: [prepare, "--home=/home/node", "--reset=/home/node/data"]
         resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
         securityContext:
@@ -126,7 +126,7 @@ spec:
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
       - name: signer
-        image: "mainstay:0.4.0"
+        image: "mainstay:0.5.0"
         args:
         - signer
         - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"
@@ -218,7 +218,7 @@ spec:
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: mainstay-socket, mountPath: "/mainstay/socket"}]
       initContainers:
       - name: mainstay-prepare
-        image: "mainstay:0.4.0"
+        image: "mainstay:0.5.0"
         args: [prepare, "--home=/home/node", "--reset=/home/node/data"]
         resources: {limits: {memory: "512Mi"}, requests: {cpu: 10m, memory: "32Mi"}}
         securityContext:
@@ -236,7 +236,7 @@ spec:
         command: [sh, "-ec", "cometbft init --home=/home/node; cp /chain/* /home/node/config"]
         volumeMounts: [{name: home, mountPath: "/home/node"}, {name: chain, mountPath: "/chain"}]
       - name: signer
-        image: "mainstay:0.4.0"
+        image: "mainstay:0.5.0"
         args:
         - signer
         - "--identity=demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a"

@@ -9,7 +9,7 @@ spec:
   project: default
   source:
     repoURL: https://git.example.org/mainstay.git
-    targetRevision: v0.4.0    # the tag that your image is built from
+    targetRevision: v0.5.0    # the tag that your image is built from
     path: charts/mainstay
     helm:
       valuesObject:

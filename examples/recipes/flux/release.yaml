@@ -4,7 +4,7 @@ metadata: {name: mainstay, namespace: flux-system}
 spec:
   interval: 1h
   url: https://git.example.org/mainstay.git
-  ref: {tag: v0.4.0}    # the tag that your image is built from
+  ref: {tag: v0.5.0}    # the tag that your image is built from
 ---
 apiVersion: helm.toolkit.fluxcd.io/v2
 kind: HelmRelease

@@ -7,11 +7,12 @@ use serde_json::{Value, json};
 
 use crate::chart::CHART;
 
-const RELEASES: [(&str, &str); 4] = [
+const RELEASES: [(&str, &str); 5] = [
     ("439a1b0", include_str!("released/439a1b0.yaml")),
     ("042b77b", include_str!("released/042b77b.yaml")),
     ("68e6720f", include_str!("released/68e6720f.yaml")),
     ("57902fcf", include_str!("released/57902fcf.yaml")),
+    ("49ee24f5", include_str!("released/49ee24f5.yaml")),
 ];
 
 #[test]

@@ -70,6 +70,12 @@ async fn remediation_continues_across_an_upgrade_from_57902fcf_and_a_rollback() 
 
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn remediation_continues_across_an_upgrade_from_49ee24f5_and_a_rollback() {
+    switch_versions_during_remediations("49ee24f5").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
     switch_versions_during_failovers("439a1b0").await;
 }
@@ -90,6 +96,12 @@ async fn failover_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
 async fn failover_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
     switch_versions_during_failovers("57902fcf").await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
+async fn failover_continues_across_an_upgrade_from_49ee24f5_and_a_rollback() {
+    switch_versions_during_failovers("49ee24f5").await;
 }
 
 #[tokio::test]

@@ -38,7 +38,7 @@ async fn protect_keys(objects: &[Value], keys: &str, flags: &str) -> Output {
     let at = folder.path().display();
     Cli::without_cluster()
         .run_line(&format!(
-            "protect statefulset/val -f {at}/all.json --public-keys {at}/keys --image mainstay:0.4.0 {flags}"
+            "protect statefulset/val -f {at}/all.json --public-keys {at}/keys --image mainstay:0.5.0 {flags}"
         ))
         .await
 }

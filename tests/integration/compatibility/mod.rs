@@ -15,7 +15,7 @@ mod surface;
 use std::{env, ffi::OsStr, process::Command};
 
 /// The commits of the releases, oldest first.
-const RELEASES: [&str; 4] = ["439a1b0", "042b77b", "68e6720f", "57902fcf"];
+const RELEASES: [&str; 5] = ["439a1b0", "042b77b", "68e6720f", "57902fcf", "49ee24f5"];
 
 /// What `mainstay` prints; it must succeed. `PINNED_BINARY` names another binary, to check a pin against a release.
 fn mainstay<S: AsRef<OsStr>>(arguments: impl IntoIterator<Item = S>) -> String {

@@ -33,12 +33,15 @@ use tokio::{sync::mpsc, time};
 
 use super::{RELEASES, mainstay};
 
-/// The releases with a learned state, witnesses and recorded signatures.
+/// The releases with a learned state.
 const SINCE_SECOND: &[&str] = RELEASES.split_at(1).1;
 /// Those with resyncs, and a list of active alerts.
 const SINCE_THIRD: &[&str] = RELEASES.split_at(2).1;
+/// Those with files of signers, witnesses and sites. 49ee24f5 writes these as its predecessor does.
+const WITH_FILES: &[&str] = RELEASES.split_at(4).0;
+const WITH_WITNESSES: &[&str] = WITH_FILES.split_at(1).1;
 /// Those with sites, and the stored history of a key manager.
-const SINCE_FOURTH: &[&str] = RELEASES.split_at(3).1;
+const WITH_SITES: &[&str] = WITH_FILES.split_at(3).1;
 
 /// The folders with objects.
 pub fn versions() -> impl Iterator<Item = &'static str> {
@@ -210,7 +213,7 @@ fn decisions_of_every_release_are_replayed() {
 #[test]
 fn signer_state_and_signature_log_of_every_release_are_read_completely() {
     for (release, signer) in
-        RELEASES.into_iter().flat_map(|release| [(release, "signer-a"), (release, "signer-b")])
+        WITH_FILES.iter().flat_map(|release| [(release, "signer-a"), (release, "signer-b")])
     {
         let log = text(release, &format!("{signer}/signatures.log"));
         let lines = log.lines().map(|written| {
@@ -256,7 +259,7 @@ fn learned_state_of_every_release_is_restored_completely() {
 
 #[test]
 fn witness_statements_of_every_release_are_verified_and_counted() {
-    for release in SINCE_SECOND {
+    for release in WITH_WITNESSES {
         let networks = kept(release, "networks").into_iter();
         let mut networks =
             networks.map(|object| serde_json::from_value::<Network>(object).expect("a network").spec);
@@ -278,7 +281,7 @@ fn witness_statements_of_every_release_are_verified_and_counted() {
 
 #[test]
 fn recorded_signatures_of_every_release_are_replayed() {
-    for release in SINCE_SECOND {
+    for release in WITH_WITNESSES {
         let path = format!("tests/kept/{release}/signatures.csv");
         let printed = mainstay(["simulate", &path, "--slashing", "window=40,min-signed=0.5", "-o", "json"]);
         let replayed: Value = serde_json::from_str(&printed).expect("JSON");
@@ -299,8 +302,12 @@ fn assert_read_completely<K: DeserializeOwned + Serialize>(json: &str) {
 #[test]
 fn resync_orders_and_reports_of_every_release_are_read_completely() {
     for release in SINCE_THIRD {
-        for map in kept(release, "resync-orders") {
-            assert_read_completely::<ResyncOrder>(map["data"]["node-1"].as_str().expect("an order"));
+        let maps = kept(release, "resync-orders");
+        let entries = maps.iter().flat_map(|map| map["data"].as_object().expect("entries"));
+        let orders: Vec<_> = entries.filter(|(pod, _)| !pod.starts_with("confirmed_")).collect();
+        assert!(!orders.is_empty(), "{release}");
+        for (_, order) in orders {
+            assert_read_completely::<ResyncOrder>(order.as_str().expect("an order"));
         }
         for case in ["finished", "failed"] {
             assert_read_completely::<ResyncReport>(&text(release, &format!("prepare/{case}/report.json")));
@@ -346,7 +353,7 @@ fn active_alerts_of_every_release_are_read_completely() {
 /// A report that another site cannot read blocks its takeover.
 #[test]
 fn site_reports_and_record_pins_of_every_release_are_read_completely() {
-    for release in SINCE_FOURTH {
+    for release in WITH_SITES {
         for lease in kept(release, "site-reports") {
             let report = lease["metadata"]["annotations"]["mainstay.dev/site-report"].as_str();
             assert_read_completely::<SiteReport>(report.expect("a report"));
@@ -360,7 +367,7 @@ fn site_reports_and_record_pins_of_every_release_are_read_completely() {
 /// A history that is not found looks like that of a key that has never signed.
 #[test]
 fn slashing_protection_of_every_release_is_read() {
-    for release in SINCE_FOURTH {
+    for release in WITH_SITES {
         let identities = kept(release, "signingidentities");
         let identity = identities.iter().find(|of| of["spec"]["additionalKeys"].is_array()).expect("many keys");
         let named = identity["metadata"]["name"].as_str().and_then(|name| name.split_once('.')).expect("a name").1;
