@@ -20,7 +20,7 @@ use super::{DeclaredUpgrade, Duration, Governance, Witnesses, policy::Budget};
     doc = "One chain as a quorum observes it: identity, block time, namespaces that may use it, and external references.",
     status = "NetworkStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Chain", type_ = "string", json_path = ".spec.chainId"),
     printcolumn(name = "Head", type_ = "integer", json_path = ".status.referenceHead.height"),
     printcolumn(name = "Votes", type_ = "integer", json_path = ".status.referenceHead.of"),
@@ -77,11 +77,11 @@ pub struct NetworkSpec {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 64))]
     pub declared_upgrades: Vec<DeclaredUpgrade>,
-    /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. The default
-    /// does not hold for failovers, nor for pods that do no work and follow a successful trial restart.
-    #[serde(default = "default_max_concurrent")]
+    /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. Default: 1,
+    /// but failovers do not wait, nor do pods that do no work and follow a successful trial restart.
+    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1000))]
-    pub max_concurrent: i32,
+    pub max_concurrent: Option<i32>,
     /// Maximum number of actions per time on this chain, over all policies and namespaces, in addition to their own budgets.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 4))]
@@ -235,8 +235,4 @@ const fn default_block_time() -> Duration {
 
 const fn default_stalled_after() -> Duration {
     DEFAULT_STALLED_AFTER
-}
-
-const fn default_max_concurrent() -> i32 {
-    1
 }

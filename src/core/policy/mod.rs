@@ -131,6 +131,8 @@ pub struct Written {
     pub budget_per_target: bool,
     pub storm: bool,
     pub max_concurrent: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub min_healthy: bool,
     pub warm_up: bool,
 }
 

@@ -130,12 +130,26 @@ fn validate_client(written: &ClientSpec, family: Family) -> Result<Arc<ClientPla
     Ok(client)
 }
 
-/// The API server fills in the default, so only the manifest that `kubectl apply` and Argo CD keep shows a written one.
+/// Until schema 11, the API server stored a 1 in every Network without this field. The applied manifest tells that from a
+/// written one: in the annotation of `kubectl apply` and Argo CD, or in the fields that a server-side apply owns.
 fn has_own_max_concurrent(network: &Network) -> bool {
-    let annotations = network.metadata.annotations.as_ref();
-    let applied = annotations.and_then(|all| all.get("kubectl.kubernetes.io/last-applied-configuration"));
+    const APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+    if network.spec.max_concurrent != Some(1) {
+        return network.spec.max_concurrent.is_some();
+    }
+    let applied = network.metadata.annotations.as_ref().and_then(|all| all.get(APPLIED));
     let applied = applied.and_then(|text| serde_json::from_str::<serde_json::Value>(text).ok());
-    network.spec.max_concurrent != 1 || applied.is_some_and(|applied| !applied["spec"]["maxConcurrent"].is_null())
+    let is_applied = applied.map(|applied| !applied["spec"]["maxConcurrent"].is_null());
+    let managers =
+        network.metadata.managed_fields.iter().flatten().filter_map(|entry| Some(&entry.fields_v1.as_ref()?.0));
+    let mut writers = managers.filter(|fields| fields["f:spec"].is_object()).peekable();
+    if is_applied == Some(true) || writers.peek().is_none() {
+        return is_applied != Some(false);
+    }
+    writers.any(|fields| {
+        fields["f:spec"]["f:maxConcurrent"].is_object()
+            && fields["f:metadata"]["f:annotations"][format!("f:{APPLIED}")].is_null()
+    })
 }
 
 fn is_plain(url: &str) -> bool {
@@ -200,7 +214,8 @@ pub fn validate_network(network: &Network) -> Result<NetworkPlan, NetworkProblem
         upgrades: spec.upgrades == Upgrades::FromChain,
         declared: Declared::all_of(spec),
         has_own_max_concurrent: has_own_max_concurrent(network),
-        max_concurrent: u32::try_from(spec.max_concurrent).map_err(|_| NetworkProblem::MaxConcurrent)?,
+        max_concurrent: u32::try_from(spec.max_concurrent.unwrap_or(1))
+            .map_err(|_| NetworkProblem::MaxConcurrent)?,
     };
     Ok(plan.with_block_time(block_time))
 }
@@ -214,21 +229,29 @@ mod tests {
 
     #[test]
     fn max_concurrent_is_written_unless_the_api_server_has_filled_it_in() {
-        for (stored, applied, is_written) in [
-            (1, json!({}), false),
-            (1, json!({"maxConcurrent": 1}), true),
-            (0, json!({}), true),
-            (2, json!({}), true),
+        const APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
+        let owner = json!({"fieldsV1": {"f:spec": {"f:maxConcurrent": {}}}});
+        let other = json!({"fieldsV1": {"f:spec": {"f:family": {}}}});
+        let mut kubectl = owner.clone();
+        kubectl["fieldsV1"]["f:metadata"] = json!({"f:annotations": {format!("f:{APPLIED}"): {}}});
+        for (stored, applied, managers, is_written) in [
+            (None, None, json!([]), false),
+            (Some(1), None, json!([]), true),
+            (Some(1), None, json!([owner]), true),
+            (Some(1), None, json!([other]), false),
+            (Some(1), Some(json!({})), json!([]), false),
+            (Some(1), Some(json!({})), json!([kubectl]), false),
+            (Some(1), Some(json!({})), json!([other, owner]), true),
+            (Some(1), Some(json!({"maxConcurrent": 1})), json!([kubectl]), true),
+            (Some(0), Some(json!({})), json!([]), true),
+            (Some(2), Some(json!({})), json!([]), true),
         ] {
-            let annotations =
-                json!({"kubectl.kubernetes.io/last-applied-configuration": json!({"spec": applied}).to_string()});
-            let network = json!({"apiVersion": "", "kind": "Network", "metadata": {"name": "a", "annotations": annotations},
+            let annotations = applied.as_ref().map(|spec| json!({APPLIED: json!({"spec": spec}).to_string()}));
+            let network = json!({"apiVersion": "", "kind": "Network",
+                "metadata": {"name": "a", "annotations": annotations, "managedFields": managers},
                 "spec": {"family": "CometBFT", "chainId": "x", "allowedNamespaces": ["n"], "maxConcurrent": stored}});
-            assert_eq!(
-                has_own_max_concurrent(&Network::decode_strictly(network).unwrap()),
-                is_written,
-                "{applied}"
-            );
+            let network = Network::decode_strictly(network).unwrap();
+            assert_eq!(has_own_max_concurrent(&network), is_written, "{stored:?} {applied:?} {managers}");
         }
     }
 }

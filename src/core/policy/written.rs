@@ -79,6 +79,8 @@ pub(super) fn find(
             guard.max_concurrent.is_some(),
             own.max_concurrent != usual.max_concurrent,
         ),
+        // `explain` copies this limit without listing it.
+        min_healthy: guard.min_healthy.is_some() && (own.min_healthy != usual.min_healthy || copies.is_none()),
         warm_up: is_chosen("warmUp", guard.warm_up.is_some(), own.warm_up != usual.warm_up),
     }
 }

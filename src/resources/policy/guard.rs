@@ -15,7 +15,7 @@ use crate::{Duration, HealthyShare};
 pub struct Guard {
     /// How many of the *other* targets must be healthy. A percentage p of n targets means min(ceil(p·n), n−1), so that
     /// Mainstay can act in a small set whose other targets are healthy; a whole number is never reduced. Unknown and
-    /// opted-out targets count in n.
+    /// opted-out targets count in n. Default: 51%, which does not keep a pod that does no work from a trial restart.
     pub min_healthy: Option<HealthyShare>,
     /// Maximum number of concurrent disruptive actions of this policy. 0: no automatic action. Default: 1, but pods that do no
     /// work follow a successful trial restart together.

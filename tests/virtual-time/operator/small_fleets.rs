@@ -109,3 +109,15 @@ async fn lone_node_that_accepts_no_connection_is_not_restarted() {
     assert_eq!(scenario.target(FULL_NODES, PODS[0])["verdict"], "Unknown");
     scenario.assert_removed(&[]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn written_limit_of_the_network_holds_after_a_trial_also_if_it_is_the_default() {
+    let scenario = start_warm(3).await;
+    let network = format!("/apis/mainstay.dev/v1alpha1/networks/{}", mainstay_test_support::fleet::NETWORK);
+    scenario.patch(&network, &json!({"spec": {"maxConcurrent": 1}})).await;
+    PODS[..3].iter().for_each(|pod| scenario.hang(pod));
+    for pod in &PODS[..3] {
+        scenario.wait_until_restarted(pod).await;
+    }
+    scenario.assert_removed_one_after_the_other(&PODS[..3]);
+}

@@ -37,7 +37,7 @@ pub(crate) fn min_healthy(facts: &Facts<'_>) -> Option<Blocked> {
         || does_not_attest(facts)
         || is_certainly_idle(facts)
         || (facts.fleet.healthy_others > 0 && (stands(facts) || misses_signatures(facts) || is_silent(facts)));
-    checks::min_healthy(facts).filter(|_| !(serves_nothing && may_try(facts)))
+    checks::min_healthy(facts).filter(|_| facts.policy.written.min_healthy || !(serves_nothing && may_try(facts)))
 }
 
 /// With no other voter, the last answer of a hung node is all that is known about the chain.

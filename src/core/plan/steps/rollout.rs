@@ -55,7 +55,9 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::Cooldown, |facts| {
             crate::plan::escalation::cooldown_of_dry_run(facts, Step::Rollout, 24 * 60 * MINUTE)
         }),
-        (Guard::MinHealthy, |facts| checks::min_healthy(facts).filter(|_| !is_unhealthy(facts))),
+        (Guard::MinHealthy, |facts| {
+            checks::min_healthy(facts).filter(|_| facts.policy.written.min_healthy || !is_unhealthy(facts))
+        }),
     ],
     limits: |escalation| Some(StepLimits::within(escalation.rollout.as_ref()?.within.as_millis())),
     trigger: Some(|situation| {

@@ -54,8 +54,9 @@ impl<K> Clone for Guarded<K> {
 impl<'de, K: Kind> Deserialize<'de> for Guarded<K> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let mut raw = Value::deserialize(deserializer)?;
-        // Unused, and often the largest part of an object.
-        if let Some(metadata) = raw.get_mut("metadata").and_then(Value::as_object_mut) {
+        // Often the largest part of an object. Only those of a Network are read, to tell a written limit from a default.
+        let is_network = raw["kind"] == "Network";
+        if let Some(metadata) = raw.get_mut("metadata").and_then(Value::as_object_mut).filter(|_| !is_network) {
             metadata.remove("managedFields");
         }
         let metadata = raw.get("metadata").ok_or_else(|| Error::missing_field("metadata"))?;
