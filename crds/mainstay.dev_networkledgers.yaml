@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '11'
+    mainstay.dev/schema: '12'
   name: networkledgers.mainstay.dev
 spec:
   group: mainstay.dev

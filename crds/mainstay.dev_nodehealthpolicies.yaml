@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '11'
+    mainstay.dev/schema: '12'
   name: nodehealthpolicies.mainstay.dev
 spec:
   group: mainstay.dev
@@ -466,7 +466,7 @@ spec:
                     description: |-
                       How many of the *other* targets must be healthy. A percentage p of n targets means min(ceil(p·n), n−1), so that
                       Mainstay can act in a small set whose other targets are healthy; a whole number is never reduced. Unknown and
-                      opted-out targets count in n.
+                      opted-out targets count in n. Default: 51%, which does not keep a pod that does no work from a trial restart.
                     maxLength: 4
                     pattern: ^(100|[1-9]?[0-9])%$
                     x-kubernetes-int-or-string: true

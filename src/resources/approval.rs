@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
     namespaced,
     doc = "A user's approval of one remediation. It expires after 15 minutes.",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     selectable = ".spec.remediation.uid",
     printcolumn(name = "Remediation", type_ = "string", json_path = ".spec.remediation.name"),
     printcolumn(name = "Approver", type_ = "string", json_path = ".spec.approver"),

@@ -21,7 +21,7 @@ use super::{Handover, SigningIdentity, SigningIdentitySpec, SigningIdentityStatu
     doc = "A validator and its standbys: at every height one of them signs with the key of its SigningIdentity.",
     status = "FailoverGroupStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Holder", type_ = "string", json_path = ".status.holder"),
     printcolumn(name = "Phase", type_ = "string", json_path = ".status.phase"),
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".status.epoch"),
@@ -145,7 +145,7 @@ impl Default for Standby {
     }
 }
 
-/// Observed state of a group. For display only: decisions depend on the record of its identity.
+/// Observed state of a group. Who signs depends only on the record of its identity.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -174,6 +174,27 @@ pub struct FailoverGroupStatus {
     pub members: Vec<MemberStatus>,
     /// For members at several sites; absent while the arbiter cannot be read.
     pub arbiter: Option<ArbiterStatus>,
+    /// Present from the group's first signing record on. The API server then refuses every pod outside of the group that would
+    /// get its key, and every pod of the workload in the annotation `mainstay.dev/replaces`.
+    pub fence: Option<Fence>,
+}
+
+/// What only the members of a group may use.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Fence {
+    /// The Secrets from which the signers read their keys.
+    #[serde(default)]
+    pub secrets: Vec<KeySecret>,
+}
+
+/// A Secret with a key, in the namespace of its group.
+#[skip_serializing_none]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+pub struct KeySecret {
+    /// Its name.
+    pub name: String,
+    /// The entry with the key. Absent: all entries.
+    pub key: Option<String>,
 }
 
 /// What a site has last read at the arbiter.
@@ -225,7 +246,7 @@ pub struct MemberStatus {
     doc = "An order about one signing identity: init, adopt, failover or release. It is executed or refused once.",
     status = "SigningOrderStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Identity", type_ = "string", json_path = ".spec.identity"),
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".spec.epoch"),
     printcolumn(name = "Outcome", type_ = "string", json_path = ".status.outcome"),

@@ -20,7 +20,7 @@ use super::OtherFields;
     category = "mainstay",
     doc = "Concurrency locks and recent actions of one Network; all limits depend on it. Only Mainstay writes it.",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Installation", type_ = "string", json_path = ".spec.installation"),
     printcolumn(name = "First seat", type_ = "string", json_path = ".spec.seats[*].slot"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp")

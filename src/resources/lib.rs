@@ -36,9 +36,9 @@ pub use approval::{ApprovedRemediation, RemediationApproval, RemediationApproval
 pub use client::{BlockTiming, ClientRequest, ClientSpec, ClientWork, QuorumMetrics, RestartCost, WorkCounter};
 pub use duration::{Duration, DurationError};
 pub use failover::{
-    AdoptOrder, ArbiterStatus, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, InitOrder,
-    MemberStatus, OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec, SigningOrderStatus, Standby,
-    SwitchOrder,
+    AdoptOrder, ArbiterStatus, FailoverGroup, FailoverGroupSpec, FailoverGroupStatus, FailoverMember, Fence,
+    InitOrder, KeySecret, MemberStatus, OrderOutcome, ReleaseOrder, SigningOrder, SigningOrderSpec,
+    SigningOrderStatus, Standby, SwitchOrder,
 };
 pub use governance::{Governance, UpgradeImage};
 pub use handover::{
@@ -142,4 +142,4 @@ pub const SCHEMA_ANNOTATION: &str = "mainstay.dev/schema";
 
 /// The schema of this build. Increase it with every change of a CRD that this build cannot do without: with an older one it
 /// only observes. It can do without optional fields that only users write.
-pub const SCHEMA: u32 = 11;
+pub const SCHEMA: u32 = 12;

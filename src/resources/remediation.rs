@@ -21,7 +21,7 @@ use super::{Duration, GrowAction, MemoryAction, MoveAction, OtherFields, PolicyR
     doc = "One attempt to repair one target. It is created before any action is taken.",
     status = "NodeRemediationStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Target", type_ = "string", json_path = ".spec.target.pod"),
     printcolumn(name = "Attempt", type_ = "integer", json_path = ".spec.attempt"),
     printcolumn(name = "Phase", type_ = "string", json_path = ".status.phase"),

@@ -20,7 +20,7 @@ use serde_with::skip_serializing_none;
     doc = "One consensus key of one chain: the group that may use it, and which member signs which heights.",
     status = "SigningIdentityStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Phase", type_ = "string", json_path = ".status.phase"),
     printcolumn(name = "Holder", type_ = "string", json_path = ".status.holder.member"),
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".status.epoch"),

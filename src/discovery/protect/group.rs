@@ -223,9 +223,12 @@ impl<'a> Group<'a> {
             group["notify"] = sinks.clone();
         }
         let replaces = format!("{}/{name}", text(&validator.workload["kind"]).to_ascii_lowercase());
-        let mut group = json!({"spec": group});
+        // A revert in Git that deleted the group would take its fence along, and start the former validator.
+        let kept = json!({"annotations": {"argocd.argoproj.io/sync-options": "Prune=false",
+            "helm.sh/resource-policy": "keep", "kustomize.toolkit.fluxcd.io/prune": "disabled"}});
+        let mut group = json!({"metadata": kept, "spec": group});
         if self.sites.as_ref().is_none_or(super::Sites::has_former_validator) {
-            group["metadata"] = json!({"annotations": {REPLACES: replaces}});
+            group["metadata"]["annotations"][REPLACES] = json!(replaces);
         }
         let allow = |resource: &str, verb: &str| json!({"apiGroups": ["mainstay.dev"], "resources": [resource], "resourceNames": [self.identity], "verbs": [verb]});
         let rules = json!([allow("signingidentities", "get"), allow("signingidentities/status", "update")]);
@@ -238,11 +241,19 @@ impl<'a> Group<'a> {
         let mut objects = vec![
             (
                 "The key. No member signs before `mainstay adopt`.",
-                validator.describe(OWN, "SigningIdentity", &self.identity, json!({"spec": identity})),
+                validator.describe(
+                    OWN,
+                    "SigningIdentity",
+                    &self.identity,
+                    json!({"metadata": kept, "spec": identity}),
+                ),
             ),
             ("All that a signer may do.", role),
             ("", binding),
-            ("", validator.describe(OWN, "FailoverGroup", name, group)),
+            (
+                "It keeps the former validator from starting again, so only a person deletes it.",
+                validator.describe(OWN, "FailoverGroup", name, group),
+            ),
             (
                 "A fault costs a failover and a restart. Only those that do not help count against the budget.",
                 with_spec(OWN, "NodeHealthPolicy", policy),

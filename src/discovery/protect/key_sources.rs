@@ -87,7 +87,7 @@ pub(super) fn list_other_users(validator: &Validator<'_>, key_secrets: &[String]
         let mut secrets = list_all_containers(other.pod()).flat_map(|container| list_secrets(&other, container));
         let secret = secrets.find(|secret| key_secrets.iter().any(|known| known == secret))?;
         Some(format!(
-            "{} also has Secret {secret} with the key: it must not sign with it beside the group",
+            "{} also has Secret {secret} with the key: after the adoption, its new pods are refused unless they mount only other entries of it",
             other.name
         ))
     });

@@ -54,7 +54,7 @@ const TIME: &str = "^[0-9]{1,6}(ms|s|m|h)$";
     doc = "Defines when a set of blockchain nodes is healthy, and what Mainstay may do when one is not.",
     status = "NodeHealthPolicyStatus",
     derive = "PartialEq",
-    annotation("mainstay.dev/schema", "11"),
+    annotation("mainstay.dev/schema", "12"),
     printcolumn(name = "Network", type_ = "string", json_path = ".spec.network"),
     printcolumn(name = "Role", type_ = "string", json_path = ".spec.role"),
     printcolumn(name = "Mode", type_ = "string", json_path = ".spec.mode"),

@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '11'
+    mainstay.dev/schema: '12'
   name: failovergroups.mainstay.dev
 spec:
   group: mainstay.dev
@@ -250,7 +250,7 @@ spec:
               message: 'only handover.gate works across sites: the others need a proof from the lost site that its signer has stopped'
               rule: has(self.handover.gate) || self.members.all(member, !has(member.site))
           status:
-            description: 'Observed state of a group. For display only: decisions depend on the record of its identity.'
+            description: Observed state of a group. Who signs depends only on the record of its identity.
             properties:
               arbiter:
                 description: For members at several sites; absent while the arbiter cannot be read.
@@ -310,6 +310,28 @@ spec:
                 description: Number of the signing term.
                 format: int64
                 type: integer
+              fence:
+                description: |-
+                  Present from the group's first signing record on. The API server then refuses every pod outside of the group that would
+                  get its key, and every pod of the workload in the annotation `mainstay.dev/replaces`.
+                properties:
+                  secrets:
+                    default: []
+                    description: The Secrets from which the signers read their keys.
+                    items:
+                      description: A Secret with a key, in the namespace of its group.
+                      properties:
+                        key:
+                          description: 'The entry with the key. Absent: all entries.'
+                          type: string
+                        name:
+                          description: Its name.
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    type: array
+                type: object
               holder:
                 description: The active signer, or the previous one until its signing term has ended.
                 type: string

@@ -3,7 +3,7 @@ apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
   annotations:
-    mainstay.dev/schema: '11'
+    mainstay.dev/schema: '12'
   name: networks.mainstay.dev
 spec:
   group: mainstay.dev
@@ -477,10 +477,9 @@ spec:
                 maxItems: 64
                 type: array
               maxConcurrent:
-                default: 1
                 description: |-
-                  Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. The default
-                  does not hold for failovers, nor for pods that do no work and follow a successful trial restart.
+                  Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. Default: 1,
+                  but failovers do not wait, nor do pods that do no work and follow a successful trial restart.
                 format: int32
                 maximum: 1000
                 minimum: 0

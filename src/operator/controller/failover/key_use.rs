@@ -271,9 +271,20 @@ pub fn of(
     let (namespace, own) = own_name(group);
     let pods = ctx.stores.pods.list();
     let of = |pod: &PodView| members.get(&(pod.namespace.clone(), pod.name.clone()));
+    // Its key may be on its own volume, and it signs as soon as it has synced.
+    let is_fenced = group.status.as_ref().is_some_and(|status| status.fence.is_some());
+    let former = is_fenced.then(|| super::migration::find_former(ctx, group)).flatten();
+    let revived: BTreeSet<_> =
+        former.iter().flat_map(|(_, pods)| pods).filter(|pod| !pod.finished).map(|pod| &pod.uid).collect();
     let users = pods.iter().filter_map(|pod| {
         let (chain, key, source) = if declared.contains(&pod.uid) {
             (&*chain, own_key.to_owned(), " (by the validators that its policy lists)")
+        } else if revived.contains(&pod.uid) {
+            (
+                &*chain,
+                own_key.to_owned(),
+                " (of the validator that this group replaces: scale it to zero, also in Git)",
+            )
         } else {
             let key = known.get(&pod.uid)?.key.as_ref()?;
             (key.chain.as_str(), to_hex(&key.public), "")

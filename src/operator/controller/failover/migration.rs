@@ -16,7 +16,7 @@ pub struct NextStep {
 }
 
 /// The workload that the group replaces, and its pods.
-fn find_former<'a>(ctx: &Context, group: &'a FailoverGroup) -> Option<(&'a str, Vec<Arc<PodView>>)> {
+pub fn find_former<'a>(ctx: &Context, group: &'a FailoverGroup) -> Option<(&'a str, Vec<Arc<PodView>>)> {
     // It becomes part of a command.
     let workload = group.annotations().get(REPLACES).filter(|text| {
         text.len() < 80 && text.chars().all(|letter| letter.is_ascii_alphanumeric() || "-./".contains(letter))

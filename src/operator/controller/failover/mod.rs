@@ -6,6 +6,7 @@ mod adoption_head;
 mod alerts;
 mod apply;
 mod beacon_clock;
+mod fence;
 mod former_signers;
 mod key_check;
 mod key_use;

@@ -89,6 +89,7 @@ pub async fn show(
         without_standby_since: is_alone.then(|| known.without_standby_since.clone().unwrap_or_else(this_second)),
         // An older CRD would refuse every status with this field.
         signs_again_at: memory.signs_again_at.filter(|_| of.ctx.own_facts().schema_current).map(u64::cast_signed),
+        fence: super::fence::describe(&of.ctx, group, record.is_some()),
         observed_generation: group.metadata.generation,
         conditions,
         // Also between two signing terms: a later operator finds here who signs next by default.

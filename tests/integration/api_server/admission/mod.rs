@@ -1,6 +1,7 @@
 //! What the chart's admission policies accept, and from whom.
 
 mod failover_groups;
+mod fence;
 mod jobs;
 mod launchers;
 mod own_token;
