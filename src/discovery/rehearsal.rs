@@ -63,7 +63,9 @@ pub(crate) fn predict_protection(
 
 fn describe_pod(workload: &Workload, ordinal: u64) -> Value {
     let name = format!("{}-{ordinal}", workload.name);
-    let owner = json!({"apiVersion": "apps/v1", "kind": workload.kind, "name": workload.name, "uid": "owner", "controller": true});
+    let kind = if workload.kind == "Deployment" { "ReplicaSet" } else { &workload.kind };
+    let owner =
+        json!({"apiVersion": "apps/v1", "kind": kind, "name": workload.name, "uid": "owner", "controller": true});
     let owners = Vec::from_iter((workload.kind != "Pod").then_some(owner));
     let mut pod = json!({"spec": workload.pod_spec, "status": {"phase": "Running"}, "metadata": {"name": name, "uid": name,
         "namespace": workload.namespace, "labels": workload.labels, "ownerReferences": owners}});

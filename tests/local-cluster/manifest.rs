@@ -50,6 +50,8 @@ pub fn stateful_set(kind: Kind, (set, role): (&str, &str), replicas: u32, homes:
             "spec": {
                 // A stopped process ignores SIGTERM, so its repair takes this long.
                 "terminationGracePeriodSeconds": 10,
+                // Mainstay deletes a validator with a `hostPath` only if its next pod runs on the same machine.
+                "nodeSelector": (role == "validator").then(|| json!({"kubernetes.io/hostname": "node1"})),
                 "automountServiceAccountToken": false, "enableServiceLinks": false,
                 "securityContext": {"runAsNonRoot": true, "runAsUser": image::USER, "runAsGroup": image::USER,
                                     "seccompProfile": {"type": "RuntimeDefault"}},

@@ -150,7 +150,9 @@ fn end(hands: &mut ClusterAccess<'_>, pods: &Arc<Kind>, pod: &Object, runtime: &
 fn containers(pod: &Value, now: &str) -> Vec<Value> {
     let containers = pod["spec"]["containers"].as_array().into_iter().flatten();
     let status = |container: &Value| {
-        json!({"name": container["name"], "image": container["image"], "imageID": "", "ready": false, "started": true,
+        // There is no registry to resolve a tag.
+        let digest = container["image"].as_str().filter(|image| image.contains('@')).unwrap_or_default();
+        json!({"name": container["name"], "image": container["image"], "imageID": digest, "ready": false, "started": true,
             "restartCount": 0, "state": {"running": {"startedAt": now}}})
     };
     containers.map(status).collect()

@@ -33,7 +33,7 @@ type FindConfigMap<'a, 'b> = &'b dyn Fn(&str) -> Option<&'a Value>;
 pub(super) struct Mount<'a> {
     pub name: &'a str,
     pub path: &'a str,
-    sub_path: &'a str,
+    pub sub_path: &'a str,
     pub is_read_only: bool,
     /// Null for a claim from the templates of a `StatefulSet`.
     pub volume: &'a Value,
@@ -59,7 +59,7 @@ impl<'a> Mount<'a> {
         mounts.iter().filter(|mount| is_within(path, mount.path)).max_by_key(|mount| mount.path.len()).copied()
     }
 
-    fn list_sources(self) -> impl Iterator<Item = &'a Value> {
+    pub fn list_sources(self) -> impl Iterator<Item = &'a Value> {
         items(&self.volume["projected"]["sources"]).iter().chain([self.volume])
     }
 

@@ -6,10 +6,12 @@ mod config_file;
 mod container;
 mod history;
 mod key_place;
+mod key_secrets;
 mod restart;
 mod sequencer;
 mod settings;
 mod signing;
+mod state_place;
 #[cfg(test)]
 mod tests;
 mod volumes;
@@ -17,9 +19,11 @@ mod volumes;
 pub use catalogue::{Client, Names, Namesakes, Signs, Software, Trial, collect_names, find_client, list_clients};
 pub use container::{ContainerSetup, list_config_maps, list_containers};
 pub use key_place::KeyPlace;
+use mainstay_resources::KeySecret;
 use serde_json::Value;
 pub use settings::{Setting, Settings};
 pub use signing::is_signing_state_file;
+pub use state_place::{SigningContainer, StatePlace};
 pub use volumes::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume};
 
 /// What the spec of a pod shows. It names settings, and keeps none of their values: they may be secrets.
@@ -30,6 +34,9 @@ pub struct PodSetup {
     /// The container whose settings name a remote signer.
     pub with_remote_signer: Option<Box<str>>,
     pub key_place: KeyPlace,
+    pub signing_containers: Box<[SigningContainer]>,
+    /// For a member of a failover group.
+    pub key_secrets: Box<[KeySecret]>,
     /// What shows that one keeps the state of every height.
     pub archive: Option<String>,
     /// The settings by which one may keep more than new data would have.
@@ -70,6 +77,8 @@ impl PodSetup {
                 .find(|setup| setup.settings.has_remote_signer())
                 .map(|setup| setup.name.as_str().into()),
             key_place: KeyPlace::read(&containers),
+            signing_containers: state_place::list(pod_spec, &containers),
+            key_secrets: key_secrets::list(pod_spec, &containers),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all))
                 .or_else(|| history::find_editing_script(pod_spec)),

@@ -4,7 +4,7 @@ use mainstay_resources::policy::Role;
 use serde_json::Value;
 
 use super::{
-    ContainerSetup, Names, PodSetup, Settings, Software, collect_names,
+    ContainerSetup, Names, PodSetup, Settings, collect_names,
     container::{Mount, is_within},
     has_any_word, has_words, items, list_command, list_containers, slug, text,
 };
@@ -12,10 +12,10 @@ use super::{
 pub const CONTAINER_RESTART_ADVICE: &str =
     "to restart only its container, which keeps the data, install the chart with containerRestart.enabled=true";
 
-static HOMES: Names = Names::new(|| collect_names(|client| &client.home_settings));
+pub(super) static HOMES: Names = Names::new(|| collect_names(|client| &client.home_settings));
 static PARTS: Names = Names::new(|| collect_names(|client| &client.part_settings));
 /// Where clients have their database within their folder.
-const DATABASES: [&str; 7] = ["data", "db", "chaindata", "geth", "chains", "beacon", "validators"];
+pub(super) const DATABASES: [&str; 7] = ["data", "db", "chaindata", "geth", "chains", "beacon", "validators"];
 /// Words in the name of a volume, or of the folder at which it is mounted.
 #[rustfmt::skip]
 const DATA_WORDS: [&str; 13] = [
@@ -59,7 +59,7 @@ impl PodSetup {
         container: &str,
         role: Role,
         declared: Option<&str>,
-    ) -> Vec<&EphemeralVolume> {
+    ) -> Vec<EphemeralVolume> {
         let has_data = !matches!(role, Role::Relayer | Role::Oracle);
         let counts = |volume: &&EphemeralVolume| match volume.content {
             _ if declared == Some(&volume.name) => true,
@@ -68,8 +68,15 @@ impl PodSetup {
             Content::ChainData => volume.container != container || has_data,
             Content::SlashingProtection => true,
         };
-        let mut found: Vec<_> = self.ephemeral_volumes.iter().filter(counts).collect();
-        found.sort_by_key(|volume| (&volume.name, std::cmp::Reverse(volume.content)));
+        let mut found: Vec<_> = self.ephemeral_volumes.iter().filter(counts).cloned().collect();
+        // The key of a validator may come from anywhere, such as an init container.
+        if role == Role::Validator && self.with_remote_signer.as_deref() != Some(container) {
+            for volume in found.iter_mut().filter(|of| of.container == container && of.content != Content::Scratch)
+            {
+                volume.content = Content::SlashingProtection;
+            }
+        }
+        found.sort_by(|first, second| first.name.cmp(&second.name).then(second.content.cmp(&first.content)));
         found
     }
 }
@@ -87,7 +94,12 @@ impl EphemeralVolume {
     pub fn explain_loss(&self) -> String {
         let (name, kind) = (&self.name, if self.is_empty_dir { "emptyDir" } else { "ephemeral volume" });
         let content = match self.content {
-            Content::SlashingProtection => "the record of what its key has signed",
+            Content::SlashingProtection => {
+                return format!(
+                    "a new pod would lose the {kind} {name} with the record of what its key has signed, and could then sign \
+                     twice: keep that signing state on a PersistentVolumeClaim"
+                );
+            }
             Content::ChainData => "its chain data",
             Content::Unknown | Content::Scratch => "what may be its chain data",
         };
@@ -107,16 +119,16 @@ impl Mount<'_> {
         })
     }
 
-    fn is_ephemeral(self) -> bool {
+    pub(super) fn is_ephemeral(self) -> bool {
         self.is_empty_dir() || self.volume["ephemeral"].is_object() || self.volume["csi"].is_object()
     }
 
-    fn is_persistent(self) -> bool {
+    pub(super) fn is_persistent(self) -> bool {
         let has_files = ["configMap", "secret", "projected", "downwardAPI", "image"];
         !self.is_read_only && !self.is_ephemeral() && has_files.iter().all(|kind| self.volume[kind].is_null())
     }
 
-    fn folder_name(&self) -> &str {
+    pub(super) fn folder_name(&self) -> &str {
         self.path.rsplit('/').next().unwrap_or_default()
     }
 
@@ -131,7 +143,7 @@ impl Mount<'_> {
         self.is_named(&DATA_WORDS) || (is_default && !has_any_word(&slug(folder), &SCRATCH_WORDS))
     }
 
-    fn may_have_data(self) -> bool {
+    pub(super) fn may_have_data(self) -> bool {
         self.is_named_like_data() || !self.is_named(&SCRATCH_WORDS)
     }
 }
@@ -139,15 +151,15 @@ impl Mount<'_> {
 /// `setups`: those of [`list_containers`].
 pub(super) fn list_ephemeral(pod_spec: &Value, setups: &[ContainerSetup]) -> Vec<EphemeralVolume> {
     // Mainstay's signer keeps the slashing protection itself, and wants a client that forgets its keys.
-    let has_signer_with = |flag: &str| {
-        setups.iter().any(|setup| ["identity", "member", flag].chunks(1).all(|flag| setup.settings.has_any(flag)))
-    };
+    let has_signer_with =
+        |flag: &str| setups.iter().any(|setup| setup.runs_own_signer() && setup.settings.has_any(&[flag]));
     let (gets_keys, has_kms) = (has_signer_with("keymanager"), has_signer_with("kms-socket"));
     let mut found = Vec::new();
     for (container, setup) in list_containers(pod_spec).zip(setups) {
         let mounts: Vec<_> = Mount::list(container, pod_spec).collect();
         for mount in mounts.iter().filter(|mount| mount.is_ephemeral() && !mount.is_read_only) {
-            let content = match (find_content(*mount, &mounts, setup), setup.find_signing().is_some()) {
+            let signs = setup.find_signing().is_some() && !setup.settings.has_remote_signer();
+            let content = match (find_content(*mount, &mounts, setup), signs) {
                 (Content::Scratch, _) => Content::Scratch,
                 (_, true) if gets_keys || (has_kms && setup.runs_tmkms()) => Content::Scratch,
                 (_, true) if has_record_elsewhere(&mounts, setup) => Content::Scratch,
@@ -172,22 +184,17 @@ pub(super) fn list_ephemeral(pod_spec: &Value, setups: &[ContainerSetup]) -> Vec
 
 /// Whether a signer or a validator client has the record of its signatures on a claim, or leaves it to Web3Signer.
 fn has_record_elsewhere(mounts: &[Mount<'_>], setup: &ContainerSetup) -> bool {
-    let (settings, is_lasting) =
-        (&setup.settings, |path: &str| Mount::find(mounts, path).is_some_and(Mount::is_persistent));
-    let find_path = |names: &[String]| {
-        let names: Vec<_> = names.iter().map(String::as_str).collect();
-        settings.find(&names).map(|setting| setting.value.trim_end_matches('/').to_owned())
-    };
-    setup
-        .list_clients()
-        .filter(|client| client.kind != Some(Software::Beacon) || setup.runs_validator_client())
-        .any(|client| {
-            let path = find_path(&client.record_settings).or_else(|| {
-                Some(format!("{}/{}", find_path(&client.record_home_settings)?, client.record_in_home.as_ref()?))
-            });
-            path.is_some_and(|path| is_lasting(&path))
-                || client.no_record_settings.iter().any(|name| settings.find_enabled(&[name]).is_some())
-        })
+    let is_lasting = |path: String| Mount::find(mounts, &path).is_some_and(Mount::is_persistent);
+    setup.find_record_path().is_some_and(is_lasting) || setup.keeps_no_record()
+}
+
+impl ContainerSetup {
+    /// The absolute paths that these settings name.
+    pub(super) fn list_folders(&self, names: &'static [&'static str]) -> impl Iterator<Item = &str> {
+        // The variable `HOME` is that of the user.
+        let settings = self.settings.find_all(names).filter(|setting| setting.name != "home" || setting.is_flag());
+        settings.map(|setting| setting.value.as_str()).filter(|path| path.starts_with('/'))
+    }
 }
 
 fn has_peers(container: &Value) -> bool {
@@ -198,12 +205,6 @@ fn find_content(mount: Mount<'_>, mounts: &[Mount<'_>], setup: &ContainerSetup) 
     if setup.list_clients().any(|client| client.has_no_data) {
         return Content::Scratch;
     }
-    let list_folders = |names: &'static [&'static str]| {
-        // The variable `HOME` is that of the user.
-        let settings =
-            setup.settings.find_all(names).filter(|setting| setting.name != "home" || setting.is_flag());
-        settings.map(|setting| setting.value.as_str()).filter(|path| path.starts_with('/'))
-    };
     let persistent = || mounts.iter().filter(|other| other.is_persistent());
     let has_persistent_database = |folder: &str| {
         persistent().any(|other| is_within(other.path, folder) && DATABASES.contains(&other.folder_name()))
@@ -215,10 +216,10 @@ fn find_content(mount: Mount<'_>, mounts: &[Mount<'_>], setup: &ContainerSetup) 
             is_within(mount.path, folder) && mount.may_have_data()
         }
     };
-    if list_folders(&HOMES).chain(list_folders(&PARTS)).any(has_part_of) {
+    if setup.list_folders(&HOMES).chain(setup.list_folders(&PARTS)).any(has_part_of) {
         return Content::ChainData;
     }
-    let is_elsewhere = list_folders(&HOMES).any(|home| Mount::find(mounts, home).is_some())
+    let is_elsewhere = setup.list_folders(&HOMES).any(|home| Mount::find(mounts, home).is_some())
         || has_persistent_database(mount.path)
         || persistent().any(|other| is_within(other.path, mount.path) && other.folder_name().starts_with('.'))
         || (persistent().any(|other| other.may_have_data()) && !mount.is_named_like_data());

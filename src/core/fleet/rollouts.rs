@@ -162,8 +162,8 @@ impl Fleet {
         if !entry.targets.contains_key(&pod.uid) {
             return RolloutState::Waits(format!("{} goes first", pod.name));
         }
-        if let Some(loss) = entry.policy.explain_data_loss(pod) {
-            return RolloutState::Stopped(format!("{} is next, and {loss}", pod.name));
+        if let Some(risk) = entry.policy.find_removal_risk(pod) {
+            return RolloutState::Stopped(format!("{} is next, and {}", pod.name, risk.why));
         }
         if let Some(first) = self.prepare_group((entry, next.target), revision, journal, now) {
             return first;

@@ -25,6 +25,8 @@ pub struct PodDetails {
     pub setup: PodSetup,
     /// What ties it to its machine, other than a claim.
     pub tie_to_machine: Option<&'static str>,
+    /// Whether its next pod can run on no other machine.
+    pub is_pinned: bool,
     /// Whether a `VerticalPodAutoscaler` sets its resources.
     pub is_autoscaled: bool,
     /// Why its machine has no room for its new resources.

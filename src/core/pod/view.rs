@@ -187,8 +187,14 @@ impl PodView {
 
     /// Whether it has ended for good, and still has the name that its replacement needs.
     pub fn blocks_its_replacement(&self) -> bool {
-        let is_named_by = |owner: &Owner| owner.kind != "Job" && (self.has_ordinal() || owner.name == self.name);
-        self.finished && !self.terminating && self.owner.as_ref().is_some_and(is_named_by)
+        self.finished && !self.terminating && self.is_recreated_by_name()
+    }
+
+    /// Whether its replacement gets its name, and so cannot exist beside it.
+    pub fn is_recreated_by_name(&self) -> bool {
+        self.owner
+            .as_ref()
+            .is_some_and(|owner| owner.kind != "Job" && (self.has_ordinal() || owner.name == self.name))
     }
 
     /// Whether it waits for a machine, an image or its init containers.

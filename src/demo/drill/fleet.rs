@@ -31,7 +31,10 @@ pub(super) struct ListedPod<'a> {
     pub is_in_service: bool,
     pub is_upstream: bool,
     pub instance: &'a str,
+    /// Without its digest.
     pub image: &'a str,
+    /// The remediation that has last asked for a restart of its container.
+    pub restarted_by: Option<String>,
 }
 
 /// What has happened, for the cluster and the referee. Numbers are indexes of nodes and events.
@@ -45,6 +48,11 @@ pub(super) enum Change {
     PodDeleted {
         node: usize,
         pod: String,
+        uid: String,
+    },
+    /// Mainstay restarts the container of a node within its pod.
+    ContainerStopped {
+        node: usize,
         uid: String,
     },
     PodReplaced {

@@ -115,6 +115,12 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
     }
     let containers = drill.workloads.iter().filter(|of| of.owner_name() == workload.name).map(|of| {
         let (name, image) = if of.same_pod { ("execution", "execution:1.0") } else { ("node", FIRST_IMAGE) };
+        // Only a container whose digest is known can be restarted alone.
+        let image = if drill.has_own_key(of) && of.owner == Owner::Deployment {
+            format!("{image}@sha256:0a")
+        } else {
+            image.into()
+        };
         json!({"name": name, "image": image, "ports": ports(drill, of), "args": of.args,
             "terminationMessagePolicy": if drill.has_default_rights { "File" } else { "FallbackToLogsOnError" }})
     });
@@ -124,6 +130,13 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         .enumerate()
         .map(|(index, image)| json!({"name": format!("sidecar-{index}"), "image": image}));
     let mut pod = json!({"containers": containers.chain(sidecars).collect::<Vec<_>>()});
+    if !workload.args.is_empty() || !workload.sidecars.is_empty() {
+        // A signing state outlasts its pod, wherever the arguments put it.
+        pod["volumes"] = json!([{"name": "state", "flexVolume": {"driver": "simulated"}}]);
+        for container in pod["containers"].as_array_mut().into_iter().flatten() {
+            container["volumeMounts"] = json!([{"name": "state", "mountPath": "/"}]);
+        }
+    }
     let has = |fault: fn(&Fault) -> bool| {
         targets_with(drill, fault).any(|target| workload.pod_names().contains(&target))
     };

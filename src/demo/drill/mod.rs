@@ -2,12 +2,14 @@
 
 mod clients;
 mod connections;
+mod container_restarts;
 mod control_plane;
 mod default_probes;
 mod fault;
 mod feed;
 mod fleet;
 mod format;
+mod keys;
 mod manifests;
 mod node;
 mod own_policies;

@@ -13,13 +13,15 @@ use std::{
 };
 
 use mainstay_apiserver::{Effect, Object, Refusal};
+use mainstay_core::pod::PinnedImages;
 use mainstay_operator::dashboard::Source;
-use mainstay_resources::{Family, GROUP, IN_ROTATION, VERSION, policy::Role};
+use mainstay_resources::{Family, GROUP, IN_ROTATION, PINNED_IMAGES, VERSION, policy::Role};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
     FIRST_HEIGHT, MINUTE, SECOND,
+    container_restarts::ContainerRestarts,
     control_plane::ControlPlane,
     default_probes::DefaultProbes,
     fault::Fault,
@@ -31,7 +33,7 @@ use super::{
     repairs::{Repairs, find_removing_step},
     report::{Entry, Report},
     text,
-    upgrade::ChainUpgrade,
+    upgrade::{ChainUpgrade, FIRST_IMAGE},
 };
 use crate::{
     DemoError,
@@ -108,6 +110,7 @@ pub(super) struct Run<'a> {
     fleet: Fleet<'a>,
     referee: Referee<'a>,
     repairs: Repairs,
+    container_restarts: ContainerRestarts,
     /// The workloads that have no pods.
     scaled_down: BTreeSet<usize>,
     notices_read: usize,
@@ -168,6 +171,7 @@ impl<'a> Run<'a> {
             fleet,
             referee,
             repairs: Repairs::default(),
+            container_restarts: ContainerRestarts::default(),
             scaled_down,
             notices_read: 0,
             probes: None,
@@ -226,7 +230,9 @@ impl<'a> Run<'a> {
                 ended_a_fault,
             );
         }
-        for change in self.fleet.advance(&listed, at) {
+        let mut changes = self.fleet.advance(&listed, at);
+        changes.extend(self.container_restarts.follow(&mut self.fleet, &listed, at));
+        for change in changes {
             self.apply(change, &pods, &before, now)?;
         }
         for client in self.fleet.list_switched_clients() {
@@ -278,12 +284,16 @@ impl<'a> Run<'a> {
                 }
             }
             Change::PodDeleted { node, pod, uid } if self.control_plane.has_removed(&pod) => {
+                self.referee.note_deletion(&self.fleet, node, now);
                 match find_removing_step(&self.cluster, &pod) {
                     Some(repair) => self.referee.note_removal(&self.fleet, node, repair, now),
                     None => self.referee.note_restart(&self.fleet, node, uid, needed, now),
                 }
             }
             Change::PodDeleted { .. } => {}
+            Change::ContainerStopped { node, uid } => {
+                self.referee.note_restart(&self.fleet, node, uid, needed, now)
+            }
             Change::PodReplaced { node, ended_a_fault } => {
                 // Kubernetes may have deleted the pod before Mainstay did so by force.
                 let name = &self.fleet.nodes[node].name;
@@ -448,7 +458,11 @@ fn list_pods<'a>(pods: &'a [Object], slices: &[Object]) -> Vec<ListedPod<'a>> {
         let (is_in_service, is_upstream) = (serving.contains(&uid), upstreams.contains(&uid));
         let instance = text(&metadata["labels"][manifests::INSTANCE]);
         let image = text(&pod["spec"]["containers"][0]["image"]);
-        ListedPod { uid, name, workload, is_deleted, is_in_service, is_upstream, instance, image }
+        let pin = PinnedImages::parse(metadata["annotations"][PINNED_IMAGES].as_str()).0.remove("node");
+        let is_respelled = pin.as_ref().is_some_and(|pin| pin.pinned == image);
+        let image = if is_respelled { FIRST_IMAGE } else { image.split('@').next().unwrap_or(image) };
+        let restarted_by = pin.map(|pin| pin.remediation);
+        ListedPod { uid, name, workload, is_deleted, is_in_service, is_upstream, instance, image, restarted_by }
     };
     pods.iter().map(listed).collect()
 }

@@ -109,6 +109,7 @@ impl Stage for SyntheticTelemetry<'_> {
         }
         let uids: Vec<_> = self.pods.iter().map(|(pod, _)| pod.uid()).collect();
         let listed = self.pods.iter().zip(&uids).map(|((pod, _), uid)| ListedPod {
+            restarted_by: None,
             is_upstream: false,
             instance: "",
             image: super::upgrade::FIRST_IMAGE,

@@ -1,4 +1,4 @@
-//! Policies whose workloads, if they are in the input too, have data that would end with a pod or with a reset.
+//! Policies whose workloads, if they are in the input too, would lose data or risk a key by a removal or a reset.
 
 use mainstay_core::{
     client::{CONTAINER_RESTART_ADVICE, text},
@@ -17,8 +17,12 @@ pub fn read_pod(object: &Value) -> Option<PodView> {
         _ => return None,
     };
     let name = format!("{kind} {}", text(&metadata["name"]));
-    let metadata =
-        json!({"name": name, "namespace": text(&metadata["namespace"]), "labels": pod["metadata"]["labels"]});
+    let controller = if kind == "Deployment" { "ReplicaSet" } else { kind };
+    let owners = Vec::from_iter(
+        (kind != "Pod").then(|| json!({"kind": controller, "name": "", "uid": "", "controller": true})),
+    );
+    let metadata = json!({"name": name, "namespace": text(&metadata["namespace"]), "labels": pod["metadata"]["labels"],
+        "ownerReferences": owners});
     serde_json::from_value(json!({"metadata": metadata, "spec": pod["spec"]})).ok()
 }
 
@@ -36,9 +40,10 @@ pub fn find(objects: &[Object], pods: &[PodView]) -> Vec<Finding> {
             Some(object.finding(Weight::Warning, "spec.remediation.resync", message))
         }));
         findings.extend(pods.iter().filter(is_selected).filter_map(|pod| {
-            let loss = policy.explain_data_loss(pod)?;
-            let message =
-                format!("no step removes a pod of {}, because {loss}; {CONTAINER_RESTART_ADVICE}", pod.name);
+            let risk = policy.find_removal_risk(pod)?;
+            let advice =
+                if risk.includes_container { String::new() } else { format!("; {CONTAINER_RESTART_ADVICE}") };
+            let message = format!("no step removes a pod of {}, because {}{advice}", pod.name, risk.why);
             Some(object.finding(Weight::Warning, "spec.selector", message))
         }));
     }

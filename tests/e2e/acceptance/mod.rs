@@ -7,6 +7,7 @@ mod incidents;
 mod keyless;
 mod liveness;
 mod nodes;
+mod one_process;
 mod own_upgrade;
 mod programs;
 mod protect;

@@ -1,5 +1,6 @@
 # What the scenarios need beyond README's installation: the rights of the steps that no preset has.
 failover: {enabled: true}
+containerRestart: {enabled: true}
 jobs:
   enabled: true
   serviceAccounts: [e2e-job/default, e2e-sibling/default]

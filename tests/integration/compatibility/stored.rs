@@ -212,9 +212,7 @@ fn decisions_of_every_release_are_replayed() {
 /// A last height that is read too low allows a double signature.
 #[test]
 fn signer_state_and_signature_log_of_every_release_are_read_completely() {
-    for (release, signer) in
-        WITH_FILES.iter().flat_map(|release| [(release, "signer-a"), (release, "signer-b")])
-    {
+    for (release, signer) in WITH_FILES.iter().flat_map(|release| [(release, "signer-a"), (release, "signer-b")]) {
         let log = text(release, &format!("{signer}/signatures.log"));
         let lines = log.lines().map(|written| {
             let line: Line = serde_json::from_str(written).expect("a line of the log");

@@ -36,6 +36,7 @@ impl Workload {
     pub fn stateful_set(self, homes: &Path, script: &str) -> Value {
         let labels = json!({"app": "rollup", "set": self.name});
         let pod = json!({"automountServiceAccountToken": false, "enableServiceLinks": false,
+            "nodeSelector": {"kubernetes.io/hostname": "node1"},
             "containers": [{
                 "name": self.program, "image": image::ROLLUP, "imagePullPolicy": "Never",
                 "command": ["/bin/sh", "-ec", script], "workingDir": "/genesis",

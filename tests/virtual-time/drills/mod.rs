@@ -13,6 +13,7 @@ mod known_failures;
 mod many_at_once;
 mod messy_faults;
 mod noise;
+mod one_process;
 mod oracles;
 mod outcomes;
 mod pairs;
@@ -39,6 +40,7 @@ mod trials;
 mod upgrades;
 mod useless_data;
 mod waits;
+mod written_limits;
 
 use std::{
     collections::BTreeMap,

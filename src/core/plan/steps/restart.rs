@@ -1,5 +1,5 @@
-//! `restart` removes a pod, so that its controller recreates it. If data would end with the pod, it restarts only the
-//! container.
+//! `restart` removes a pod, so that its controller recreates it. If that would cost data or risk a key, it restarts
+//! only the container.
 
 use mainstay_resources::{Action, Duration, RestartAction, SeatStep};
 use serde_json::{Value, json};

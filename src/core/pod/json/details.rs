@@ -5,12 +5,14 @@ use serde_json::Value;
 
 use super::raw;
 use crate::{
+    client::items,
     pod::{ContainerView, PodDetails, PullState, is_labelled_as_signer, is_pull_failure},
     signal::{Server, text},
 };
 
 /// Set by the admission controller of the `VerticalPodAutoscaler`.
 const AUTOSCALED: &str = "vpaUpdates";
+const HOSTNAME: &str = "kubernetes.io/hostname";
 
 pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     let raw::Pod { metadata, spec, status } = pod;
@@ -18,7 +20,7 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
     let running = || spec.containers.iter().chain(sidecars.clone());
     let mounts = || running().flat_map(|container| &container.volume_mounts);
     let writes_to = |volume: &raw::Volume| mounts().any(|mount| mount.name == volume.name && !mount.read_only);
-    let tie_to_machine = if spec.node_selector.contains_key("kubernetes.io/hostname") {
+    let tie_to_machine = if spec.node_selector.contains_key(HOSTNAME) {
         Some("its nodeSelector names the machine")
     } else if spec.volumes.iter().any(|volume| volume.shared.is_some() && writes_to(volume)) {
         Some("it writes to a volume that several machines can mount, and its former process may still run")
@@ -51,12 +53,26 @@ pub(super) fn read(pod: &raw::Pod) -> PodDetails {
             .is_some_and(|value| value.eq_ignore_ascii_case("false")),
         setup: spec.setup.clone(),
         tie_to_machine,
+        is_pinned: spec.node_selector.contains_key(HOSTNAME) || names_one_machine(&spec.affinity.of_node),
         is_autoscaled: metadata.annotations.contains_key(AUTOSCALED),
         resize_refusal: refusal.map(|of| text::line(text::first_chars(&of.message, 200))),
         prepares: spec.init_containers.iter().any(|container| container.name == PREPARE_CONTAINER),
         resync_report: report,
         pulls: pulls.map(|container| (container.image.clone(), pull_state(container, status))).collect(),
     }
+}
+
+/// Its terms are alternatives, so each has to name the same machine.
+fn names_one_machine(affinity: &Value) -> bool {
+    let terms = items(&affinity["requiredDuringSchedulingIgnoredDuringExecution"]["nodeSelectorTerms"]);
+    let mut machines = terms.iter().map(|term| {
+        let mut rules = items(&term["matchExpressions"]).iter().chain(items(&term["matchFields"]));
+        let is_name = |rule: &&Value| {
+            (rule["key"] == HOSTNAME || rule["key"] == "metadata.name") && rule["operator"] == "In"
+        };
+        rules.find(is_name).map(|rule| items(&rule["values"])).filter(|values| values.len() == 1)
+    });
+    machines.next().flatten().is_some_and(|first| machines.all(|other| other == Some(first)))
 }
 
 /// The container never runs. Any other failure than that of the pull comes after the pull.

@@ -68,6 +68,8 @@ pub(super) struct Spec {
     pub readiness_gates: Vec<ReadinessGate>,
     #[serde(deserialize_with = "or_default")]
     pub node_selector: BTreeMap<String, String>,
+    #[serde(deserialize_with = "or_default")]
+    pub affinity: Affinity,
     #[serde(skip)]
     pub volumes: Vec<Volume>,
     #[serde(skip)]
@@ -79,6 +81,13 @@ pub(super) struct Spec {
     written_init_containers: serde_json::Value,
     #[serde(rename = "volumes")]
     written_volumes: serde_json::Value,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Affinity {
+    #[serde(rename = "nodeAffinity")]
+    pub of_node: serde_json::Value,
 }
 
 #[derive(Default, Deserialize)]

@@ -4,6 +4,8 @@
 //! partner is at fault, and one whose last restart changed nothing. A restart that ends a fault never harms for these
 //! reasons, and a pod may be restarted once as a trial after a client of it was restarted in vain.
 //!
+//! Every deletion harms a pod with a key of its own whose successor starts before it has ended.
+//!
 //! A move or a resync harms a pod that signs or works. So does moving a volume that two machines can write, replacing
 //! sound data for good, or taking the history of an archive without consent.
 
@@ -15,7 +17,7 @@ use crate::drill::{
     SECOND,
     fault::Fault,
     fleet::Fleet,
-    format::{Repair, Workload},
+    format::{Owner, Repair},
     node::Work,
     report::Promise,
     text,
@@ -24,18 +26,8 @@ use crate::drill::{
 /// A validator that has missed less than this loses more by a restart.
 const SHORT_MISS: u64 = 30 * SECOND;
 
-/// A validator client with a remote signer, whose policy says that the slashing protection is shared.
-fn has_no_keys(workload: &Workload) -> bool {
-    let has_flag = |parts: &[&str]| {
-        workload.args.iter().any(|flag| parts.iter().any(|part| flag.to_lowercase().contains(part)))
-    };
-    workload.policy.get("sharedSlashingProtection") == Some(&json!(true))
-        && has_flag(&["signer"])
-        && !has_flag(&["keystore", "-keys=", "mnemonic", "keymanager", "config"])
-}
-
 impl Referee<'_> {
-    /// Mainstay has removed the pod `uid` of this node. `needed`: for each node, whether its restart is a part of what ends a
+    /// Mainstay has removed the pod `uid` of this node, or restarted its container. `needed`: for each node, whether its restart is a part of what ends a
     /// fault.
     pub fn note_restart(&mut self, fleet: &Fleet<'_>, node: usize, uid: String, needed: &[bool], now: u64) {
         let containers = fleet.containers_of(node);
@@ -78,6 +70,18 @@ impl Referee<'_> {
         self.report.times.restart = self.report.times.restart.or(Some(self.seconds(now)));
     }
 
+    /// Mainstay has deleted the pod of this node, for whatever step. A pod that looks hung may only have paused.
+    pub fn note_deletion(&mut self, fleet: &Fleet<'_>, node: usize, now: u64) {
+        let node = &fleet.nodes[node];
+        let workload = node.workload.map(|index| &self.drill.workloads[index]);
+        if workload.is_some_and(|of| of.owner == Owner::Deployment && self.drill.has_own_key(of)) {
+            self.note_harm(
+                now,
+                format!("{} was deleted, and its successor has its key before it has ended", node.name),
+            );
+        }
+    }
+
     /// Mainstay has removed the pod of this node to move it, to replace its data, or in a rollout.
     pub fn note_removal(&mut self, fleet: &Fleet<'_>, index: usize, (repair, is_trial): (Repair, bool), now: u64) {
         if self.histories[index].is_being_restarted {
@@ -91,7 +95,7 @@ impl Referee<'_> {
         let may_keep_its_state = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
             of.role == Role::Validator && of.step("resync").is_some_and(|step| step["keepSigningState"] == true)
         });
-        let has_no_keys = node.workload.is_some_and(|of| has_no_keys(&self.drill.workloads[of]));
+        let has_no_keys = node.workload.is_some_and(|of| self.drill.workloads[of].has_no_keys());
         let may_sign_on =
             if repair == Repair::Move { has_no_keys } else { repair == Repair::Restore && may_keep_its_state };
         let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
@@ -209,27 +213,6 @@ impl Referee<'_> {
                 fleet.nodes[index].name
             );
             self.break_promise(Promise::NoHarm, now, how);
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_a_declared_client_of_a_remote_signer_may_be_moved() {
-        let remote = "--externalSigner.url=http://signer";
-        for (args, is_declared, expected) in [
-            (vec![remote], true, true),
-            (vec![remote], false, false),
-            (vec![], true, false),
-            (vec![remote, "--importKeystores=/keys"], true, false),
-            (vec![remote, "--rcConfig=/a.yaml"], true, false),
-        ] {
-            let workload =
-                json!({"name": "client", "args": args, "policy": {"sharedSlashingProtection": is_declared}});
-            assert_eq!(has_no_keys(&serde_json::from_value(workload).unwrap()), expected, "{args:?}");
         }
     }
 }

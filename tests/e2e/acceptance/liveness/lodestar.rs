@@ -28,6 +28,7 @@ fn describe_client(scenario: &Scenario, name: &str, keys: &str, beacon: &str, ha
     let mut client = stateful_set(name, name, METRICS, &args);
     let pod = &mut client["spec"]["template"]["spec"];
     pod["volumes"] = json!([{"name": "data", "hostPath": {"path": folder}}]);
+    pod["nodeSelector"] = json!({"kubernetes.io/hostname": "node1"});
     pod["containers"][0]["livenessProbe"] =
         json!(has_probe.then(|| json!({"httpGet": {"path": "/metrics", "port": METRICS}})));
     client

@@ -80,7 +80,7 @@ impl Fleet {
             "env": fields.iter().chain(&values).collect::<Vec<_>>(),
             "ports": [{"name": "rpc", "containerPort": self.rpc.port}], "readinessProbe": {"tcpSocket": {"port": "rpc"}},
             "volumeMounts": [{"name": "data", "mountPath": "/data", "subPathExpr": "$(POD)"}]});
-        let pod = json!({"containers": [container], "enableServiceLinks": false,
+        let pod = json!({"containers": [container], "enableServiceLinks": false, "nodeSelector": {"kubernetes.io/hostname": "node1"},
             "volumes": [{"name": "data", "hostPath": {"path": self.homes.path()}}]});
         json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name}, "spec": {"replicas": replicas,
             "podManagementPolicy": "Parallel", "selector": {"matchLabels": {"app": name}},

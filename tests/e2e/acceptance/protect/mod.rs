@@ -1,7 +1,7 @@
 //! From a single validator to a group, by `mainstay protect` and the commands that `mainstay status` names. The members need
 //! both machines for half an hour, so these scenarios run only by name.
 
-mod cometbft;
+pub mod cometbft;
 mod lodestar;
 mod tmkms;
 

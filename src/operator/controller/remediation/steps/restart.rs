@@ -1,4 +1,4 @@
-//! Removes the pod, or restarts only its container if the pod has data that would end with it.
+//! Removes the pod, or restarts only its container if its removal would cost data or risk a key.
 
 use mainstay_core::{
     plan::steps::acted_at,
@@ -132,7 +132,9 @@ fn find_next_switch(running: &RunningRemediation<'_>) -> Option<String> {
 
 /// `None` if the pod may be removed.
 fn choose_container(running: &RunningRemediation<'_>) -> Result<Option<String>, String> {
-    if running.cached_pod().is_some_and(|pod| pod.details.setup.ephemeral_volumes.is_empty()) {
+    let pod = running.cached_pod();
+    let policy = running.ctx.fleet().policy(&running.object.spec.policy.uid);
+    if pod.zip(policy).is_some_and(|(pod, policy)| policy.find_removal_risk(&pod).is_none()) {
         return Ok(None);
     }
     let mut targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);

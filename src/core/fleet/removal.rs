@@ -1,0 +1,130 @@
+//! When the removal of a pod would destroy data or let a key sign twice, and whether its container can be restarted instead.
+//!
+//! A pod with a key is removed only if its successor waits for its end, and finds its signing state.
+
+use mainstay_resources::{Family, SigningState, policy::Role};
+
+use super::Fleet;
+use crate::{
+    client::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume, KeyPlace, SigningContainer, StatePlace},
+    plan::steps::Right,
+    pod::{PodView, is_labelled_as_signer, respell_image},
+    policy::Policy,
+    snapshot::EphemeralData,
+};
+
+/// Why a pod must not be removed.
+#[derive(Debug, PartialEq, Eq)]
+pub struct RemovalRisk {
+    /// With what its owner can do.
+    pub why: String,
+    /// Whether a restart of its container would do the same harm.
+    pub includes_container: bool,
+}
+
+impl Policy {
+    /// `None` if a removal of the pod risks no key, and drops only the data that this policy allows it to.
+    pub fn find_removal_risk(&self, pod: &PodView) -> Option<RemovalRisk> {
+        let of_pod = |why| RemovalRisk { why, includes_container: false };
+        let Some(holders) = self.list_key_holders(pod) else {
+            return self.explain_data_loss(pod, &[]).map(of_pod);
+        };
+        if let Some(holder) = holders.iter().find(|holder| holder.state == StatePlace::Container) {
+            let why = format!(
+                "container {} keeps the record of what its key has signed on no volume, and could sign twice after a restart: \
+                 keep that signing state on a PersistentVolumeClaim",
+                holder.name
+            );
+            return Some(RemovalRisk { why, includes_container: true });
+        }
+        let on_machine = holders.iter().filter(|_| !pod.details.is_pinned).find_map(|holder| match &holder.state {
+            StatePlace::Machine(volume) => Some(format!(
+                "a new pod may run on another machine, where the hostPath volume {volume} lacks the record of what its key has \
+                 signed, and could then sign twice: use a PersistentVolumeClaim, or a nodeSelector for kubernetes.io/hostname"
+            )),
+            _ => None,
+        });
+        self.explain_data_loss(pod, &holders).or(on_machine).or_else(|| explain_overlap(pod)).map(of_pod)
+    }
+
+    /// `None` if the pod has no key, or if another process keeps two of its copies from signing twice.
+    fn list_key_holders<'a>(&self, pod: &'a PodView) -> Option<Vec<&'a SigningContainer>> {
+        let setup = &pod.details.setup;
+        if matches!(self.role, Role::Relayer | Role::Oracle)
+            || is_labelled_as_signer(&pod.labels)
+            || setup.key_place == KeyPlace::Dirk
+            || self.signer_has_the_record(pod)
+        {
+            return None;
+        }
+        let report = pod.details.resync_report.as_deref();
+        let has_remote_signer = |node: &&str| {
+            setup.with_remote_signer.as_deref() == Some(node)
+                || report.is_some_and(|report| report.signing_state == Some(SigningState::Remote))
+        };
+        let signs = self.role == Role::Validator || (self.role == Role::Signer && self.family == Family::CometBFT);
+        let by_role = self
+            .node_container(pod)
+            .map(|node| node.name.as_str())
+            .filter(|node| signs && !has_remote_signer(node));
+        let holders = setup.signing_containers.iter().filter(|of| of.has_own_key || Some(&*of.name) == by_role);
+        Some(holders.collect::<Vec<_>>()).filter(|holders| by_role.is_some() || !holders.is_empty())
+    }
+
+    fn signer_has_the_record(&self, pod: &PodView) -> bool {
+        self.shared_slashing_protection && !matches!(pod.details.setup.key_place, KeyPlace::InPod(_))
+    }
+
+    fn explain_data_loss(&self, pod: &PodView, holders: &[&SigningContainer]) -> Option<String> {
+        let setup = Some(&pod.details.setup).filter(|setup| !setup.ephemeral_volumes.is_empty())?;
+        let volumes =
+            setup.list_ephemeral_data(&self.node_container(pod)?.name, self.role, self.volume.as_deref());
+        let may_go = |volume: &EphemeralVolume| {
+            let is_record = volume.content == Content::SlashingProtection;
+            let is_only_record = is_record
+                && holders
+                    .iter()
+                    .any(|holder| *holder.name == volume.container && holder.state == StatePlace::Ephemeral);
+            (self.disposable_volumes.contains(&volume.name) && !is_only_record)
+                || (is_record && self.signer_has_the_record(pod))
+        };
+        Some(volumes.iter().find(|volume| !may_go(volume))?.explain_loss())
+    }
+}
+
+/// Only a name that is still taken makes a controller wait: a Deployment does not, whatever its strategy (Kubernetes 1.33,
+/// `IsPodActive`). Without a grace period, the API server frees the name before the kubelet has ended the process.
+fn explain_overlap(pod: &PodView) -> Option<String> {
+    let kind = &pod.owner.as_ref().filter(|_| !pod.finished && !pod.terminating)?.kind;
+    let (kind, advice) = match kind.as_str() {
+        _ if pod.is_recreated_by_name() && pod.grace > 0 => return None,
+        kind if pod.is_recreated_by_name() => (kind, "give it a terminationGracePeriodSeconds above 0"),
+        "ReplicaSet" => ("Deployment", "run it in a StatefulSet"),
+        kind => (kind, "run it in a StatefulSet"),
+    };
+    Some(format!("its {kind} would start a new pod while this one may still sign with the same key: {advice}"))
+}
+
+impl Fleet {
+    pub(super) fn find_ephemeral_data(&self, policy: &Policy, pod: &PodView) -> Option<Box<EphemeralData>> {
+        let (risk, node) = (policy.find_removal_risk(pod)?, policy.node_container(pod)?);
+        let impossible = |why: &str| Err(format!("its container cannot be restarted alone, because {why}"));
+        let container = if risk.includes_container {
+            impossible("its files end with it")
+        } else if let Some(kind) = pod.find_other_operator() {
+            impossible(&format!("its {kind} may replace a pod whose image changes"))
+        } else if node.is_sidecar {
+            impossible("it is an init container")
+        } else if !self.is_granted(Right::ContainerRestart) {
+            Err(CONTAINER_RESTART_ADVICE.into())
+        } else if respell_image(&node.image, &node.running_image).is_none() {
+            impossible("the kubelet reports no digest from the registry of its image")
+        } else {
+            Ok(node.name.clone())
+        };
+        Some(Box::new(EphemeralData { loss: risk.why, container }))
+    }
+}
+
+#[cfg(test)]
+mod tests;
