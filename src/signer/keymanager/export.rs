@@ -11,6 +11,12 @@ use std::{
 use mainstay_signing::key_set::is_bls_key;
 use serde_json::Value;
 
+use super::interchange::Interchange;
+
+/// Of a longer history only the watermark is stored, which is all that an import needs (bytes). A history grows by 12 MB a year,
+/// and no term is sealed on a full volume. So a thousand keys take at most 256 MiB.
+const LONGEST_STORED_WHOLE: usize = 256 * 1024;
+
 /// The stored histories of all keys: that of the identity's own key in the state folder, the others in `keys/KEY` below it.
 #[derive(Clone, Debug)]
 pub(super) struct Histories {
@@ -75,9 +81,13 @@ impl Exports {
         if !self.check(text)? && self.newest().exists() {
             return Ok(());
         }
+        let long = (text.len() > LONGEST_STORED_WHOLE).then(|| Interchange::read(text.as_bytes()).ok()).flatten();
+        let short = long.map(|all| {
+            Interchange::of_key(&all.genesis_validators_root, &self.key, all.watermark(&self.key)).to_json()
+        });
         let draft = self.folder.join("slashing-protection.draft");
         let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        file.write_all(text.as_bytes())?;
+        file.write_all(short.as_deref().unwrap_or(text).as_bytes())?;
         file.sync_all()?;
         fs::rename(&draft, self.newest())?;
         File::open(&self.folder)?.sync_all()
@@ -118,6 +128,21 @@ impl Exports {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn history_of_a_year_is_stored_as_its_watermark() {
+        let folder = tempfile::tempdir().unwrap();
+        let exports = Exports::new(folder.path(), "ab");
+        let votes =
+            (1..=82_000).map(|epoch| format!(r#"{{"source_epoch":"{}","target_epoch":"{epoch}"}}"#, epoch - 1));
+        let history = format!(
+            r#"{{"metadata":{{"interchange_format_version":"5","genesis_validators_root":"0x01"}},
+                "data":[{{"pubkey":"0xAB","signed_blocks":[{{"slot":"7"}}],"signed_attestations":[{}]}}]}}"#,
+            votes.collect::<Vec<_>>().join(",")
+        );
+        exports.keep(&history).unwrap();
+        assert_eq!(exports.read().unwrap().unwrap(), Interchange::read(history.as_bytes()).unwrap().to_json());
+    }
 
     #[test]
     fn newest_history_is_stored_and_invalid_ones_are_refused() {
