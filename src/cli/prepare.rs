@@ -1,6 +1,6 @@
 //! `mainstay prepare`: the init container that replaces the data of a node when the step `resync` orders it.
 //!
-//! It lets the node start unless its data are half moved, or its signing state is lost. Its termination message says how an order has ended, and
+//! It lets the node start unless its data are half moved, or its signing state is lost or has gone back. Its termination message says how an order has ended, and
 //! whether the next would work.
 
 mod assessment;
@@ -8,6 +8,8 @@ mod begin;
 mod checkpoint;
 mod copies;
 mod files;
+mod last_start;
+mod layout;
 mod links;
 mod names;
 mod old_data;
@@ -75,6 +77,10 @@ pub struct Args {
     /// A command that fills the emptied folders. If it fails, the old data return; repeatable
     #[arg(long, value_name = "NAME=COMMAND", value_parser = parse_command, requires = "reset")]
     restore: Vec<NamedCommand>,
+    /// Start although the signing state is lower than this height or slot, which it had at the last start, as after a reset of
+    /// the chain; repeatable
+    #[arg(long, value_name = "HEIGHT")]
+    forget_height: Vec<u64>,
     /// Where the result is written
     #[arg(long, value_name = "FILE", default_value = "/dev/termination-log")]
     report: PathBuf,
@@ -145,13 +151,19 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let ended = change_volume(args, order.as_ref())
         .map_err(|error| io::Error::other(format!("the data are half moved: {error}")))
         .and_then(|failure| signing_state::check_before_start(args).map(|()| failure));
+    let (assessed, survey) = report::assess(args);
+    let ended = ended.and_then(|failure| {
+        last_start::check(args, &survey)?;
+        last_start::remember(args, &survey);
+        Ok(failure)
+    });
     let failure = ended.as_ref().map_or_else(|error| Some(error.to_string()), Clone::clone);
     match (&order, &failure) {
         (Some(order), Some(why)) => warn(&format!("{} has failed: {why}", order.method)),
         (Some(order), None) => drop(print(&format!("{} is done\n", order.method))),
         (None, _) => {}
     }
-    report::write(args, ResyncReport { id, failure, ..report::assess(args) });
+    report::write(args, ResyncReport { id, failure, ..assessed });
     ended?;
     Ok(ExitCode::SUCCESS)
 }

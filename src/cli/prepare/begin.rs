@@ -9,6 +9,8 @@ use super::{
     assessment::Assessment,
     configure_state_sync,
     copies::Copies,
+    last_start,
+    layout::{self, Layout},
     links::{self, Links},
     now,
     old_data::OLD,
@@ -45,6 +47,8 @@ fn plan_replacement(args: &Args, order: &ResyncOrder) -> io::Result<Record> {
     let (home, mut assessment) = (&args.home, Assessment::make(args, None));
     assessment.has_history_by_spec = order.may_have_history;
     let report = assessment.report();
+    // A command may delete the record of the last start.
+    last_start::check(args, &assessment.survey)?;
     // A state that cannot be kept blocks the step, and not the node.
     if order.signing_state == Some(SigningState::File) && report.signing_state.is_some() {
         signing_state::require(args, &assessment.survey)?;
@@ -136,5 +140,10 @@ fn new_record(order: &ResyncOrder, stage: Stage, survey: &Survey) -> Record {
         returns: None,
         signing_states: None,
         links: Links::new(),
+        layout: if stage == (Stage::SettingAside { restores: true }) {
+            layout::shorten(&survey.layout)
+        } else {
+            Layout::new()
+        },
     }
 }

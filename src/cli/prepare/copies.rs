@@ -6,13 +6,18 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use mainstay_core::client::is_signing_state_file;
+
 use super::{
     files,
     links::{self, Links},
+    names::name_of,
 };
 
 /// In bytes.
 const LARGEST_KEY: u64 = 1 << 20;
+/// A vote history grows while its cluster finalizes nothing.
+pub(super) const LARGEST_SIGNING_STATE: u64 = 32 << 20;
 
 /// Files with their content, by their path below a folder.
 pub(super) struct Copies(Vec<(PathBuf, Vec<u8>, Metadata)>);
@@ -22,9 +27,10 @@ impl Copies {
         let (mut found, mut open) = (Vec::new(), kept.to_vec());
         while let Some(path) = open.pop() {
             let full = root.join(&path);
+            let largest = if is_signing_state_file(name_of(&path)) { LARGEST_SIGNING_STATE } else { LARGEST_KEY };
             match files::ignore_absence(fs::metadata(&full))? {
                 Some(_) if files::is_folder(&full) => open.extend(files::list(root, &path)?),
-                Some(file) if file.is_file() && file.len() <= LARGEST_KEY => {
+                Some(file) if file.is_file() && file.len() <= largest => {
                     found.push((path, fs::read(full)?, file));
                 }
                 _ => {}

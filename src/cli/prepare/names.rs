@@ -39,6 +39,11 @@ pub(super) fn is_signing_file(path: &Path) -> bool {
     SIGNING_FILES.contains(&name) || (is_signing_state_file(name) && name != SIGNING_STATE)
 }
 
+/// The key in the name of a tower or a vote history, with the extension.
+pub(super) fn find_solana_identity(path: &Path) -> Option<&str> {
+    Some(name_of(path).rsplit_once('-').filter(|_| is_signing_state_file(name_of(path)))?.1)
+}
+
 fn describes_the_chain(path: &Path) -> bool {
     OF_THE_CHAIN.iter().any(|part| name_of(path).contains(part))
 }

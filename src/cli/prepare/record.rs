@@ -11,7 +11,7 @@ use std::{
 use mainstay_resources::Size;
 use serde::{Deserialize, Serialize};
 
-use super::{files, links::Links};
+use super::{files, layout::Layout, links::Links};
 
 pub(super) const FOLDER: &str = ".mainstay";
 const FILE: &str = "record.json";
@@ -49,6 +49,9 @@ pub(super) struct Record {
     /// For a node that signs.
     #[serde(default, skip_serializing_if = "Links::is_empty")]
     pub links: Links,
+    /// Of the old data, if a command fills the folders.
+    #[serde(default, skip_serializing_if = "Layout::is_empty")]
+    pub layout: Layout,
 }
 
 /// How the old data are saved.

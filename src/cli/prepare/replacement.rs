@@ -12,8 +12,10 @@ use mainstay_core::client::is_signing_state_file;
 use super::{
     checkpoint,
     copies::Copies,
-    files, links,
-    names::{IDENTITIES, name_of},
+    files,
+    layout::{self, Layout},
+    links,
+    names::{IDENTITIES, SIGNING_STATE, name_of},
     old_data::{DISPLACED, OLD, set_shielded},
     record::{self, Record, Saving, Stage},
     signing_state,
@@ -91,7 +93,8 @@ impl Replacement<'_> {
             Stage::Restoring { runs } => {
                 self.delete_data()?;
                 let next = self.run_command(Stage::Restoring { runs: runs + 1 })?;
-                self.delete_foreign_identities()?;
+                let new = self.delete_foreign_keys()?;
+                self.check_layout(new)?;
                 next
             }
             Stage::Running { begun: false } => {
@@ -269,23 +272,43 @@ impl Replacement<'_> {
         fs::remove_dir(old)
     }
 
-    /// A snapshot may have the keys of the node that it was taken from. The node's own are kept, and so no data.
-    fn delete_foreign_identities(&self) -> io::Result<()> {
-        let mut open = Vec::from_iter(self.list_data()?);
+    /// A snapshot may have the keys and the signing state of the node that it was taken from. The node's own are kept, and so
+    /// no data. Returns the layout of what is left.
+    fn delete_foreign_keys(&self) -> io::Result<Layout> {
+        // `CometBFT` does not start without a signing state, even if it signs nothing.
+        let needs_state = self.record.signing_states.is_none()
+            && self.record.kept.iter().all(|kept| name_of(kept) != SIGNING_STATE);
+        let (mut open, mut layout) = (Vec::from_iter(self.list_data()?), Layout::new());
         while let Some(path) = open.pop() {
+            let name = name_of(&path);
             if files::is_folder(&self.home.join(&path)) {
                 open.extend(files::list(self.home, &path)?);
-            } else if IDENTITIES.contains(&name_of(&path))
-                || (self.record.signing_states.is_some() && is_signing_state_file(name_of(&path)))
+            } else if IDENTITIES.contains(&name)
+                || (is_signing_state_file(name) && !(needs_state && name == SIGNING_STATE))
             {
                 super::warn(&format!(
                     "{} came with the new data, and is deleted: it is another node's",
                     path.display()
                 ));
                 files::remove(&self.home.join(path))?;
+            } else {
+                layout.extend(path.parent().map(Path::to_owned));
             }
         }
-        Ok(())
+        Ok(layout)
+    }
+
+    fn check_layout(&self, mut new: Layout) -> io::Result<()> {
+        new.extend(layout::list_strays(self.home, &self.record.layout, self.record.since.unwrap_or(0)));
+        // After a failure in the command, there may be no old data to go back to.
+        match layout::find_shift(&self.record.layout, &new).filter(|_| self.record.failure.is_none()) {
+            None => Ok(()),
+            Some((old, new)) => Err(io::Error::other(format!(
+                "the new data have {} in place of {}: unpack them at the level of the old data",
+                new.display(),
+                old.display()
+            ))),
+        }
     }
 
     fn delete_data(&self) -> io::Result<()> {

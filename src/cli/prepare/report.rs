@@ -11,7 +11,7 @@ use mainstay_core::signal::text::{first_chars, line};
 use mainstay_resources::{MethodReport, ResyncReport};
 use serde_json::json;
 
-use super::{Args, assessment::Assessment, print, warn};
+use super::{Args, assessment::Assessment, print, survey::Survey, warn};
 
 const MEASURES_FOR: Duration = Duration::from_secs(5);
 /// A slow or hung mount delays the node by no more than this.
@@ -19,14 +19,17 @@ const READS_FOR: Duration = Duration::from_secs(60);
 /// The kubelet shares 12 KiB among the messages of a pod's containers, and a message that is cut cannot be read (bytes).
 const LONGEST: usize = 1_200;
 
-pub(super) fn assess(args: &Args) -> ResyncReport {
+/// The survey is empty if the volume could not be read in time.
+pub(super) fn assess(args: &Args) -> (ResyncReport, Survey) {
     let (own, (sender, receiver)) = (args.clone(), mpsc::channel());
-    let read = move || drop(sender.send(Assessment::make(&own, Some(Instant::now() + MEASURES_FOR)).report()));
+    let read = move || {
+        let assessment = Assessment::make(&own, Some(Instant::now() + MEASURES_FOR));
+        drop(sender.send((assessment.report(), assessment.survey)));
+    };
     drop(thread::Builder::new().spawn(read));
-    receiver.recv_timeout(READS_FOR).unwrap_or_else(|_| ResyncReport {
-        doubt: Some(format!("{} could not be read within {} s", args.home.display(), READS_FOR.as_secs())),
-        methods: Some(Vec::new()),
-        ..ResyncReport::default()
+    receiver.recv_timeout(READS_FOR).unwrap_or_else(|_| {
+        let doubt = Some(format!("{} could not be read within {} s", args.home.display(), READS_FOR.as_secs()));
+        (ResyncReport { doubt, methods: Some(Vec::new()), ..ResyncReport::default() }, Survey::default())
     })
 }
 

@@ -4,6 +4,7 @@
 use std::{fs, io, path::Path};
 
 use mainstay_core::{client::is_signing_state_file, decode::decode};
+use mainstay_signer::solana::memory::read_last_vote;
 use serde_json::Value;
 
 use super::{
@@ -62,11 +63,14 @@ fn has_signed(state: &Value) -> Option<bool> {
     Some(height.as_u64().or_else(|| height.as_str()?.parse().ok())? > 0)
 }
 
-/// The height, the round and the step of a signing state of `CometBFT`.
+/// How far a validator has signed: the height, the round and the step of `CometBFT`, or the slot of Solana and two zeros.
 pub(super) fn read_position(path: &Path) -> Option<[u64; 3]> {
+    if names::find_solana_identity(path).is_some() {
+        return Some([read_last_vote(path)?, 0, 0]);
+    }
     let state = read_json(path).ok()??;
     let read = |field: &str| state[field].as_u64().or_else(|| state[field].as_str()?.parse().ok());
-    Some([read("height")?, read("round")?, read("step")?])
+    Some([read("height")?, read("round").unwrap_or(0), read("step").unwrap_or(0)])
 }
 
 /// The owner chooses the names of these files.

@@ -20,7 +20,7 @@ use super::{
 /// an empty state where there is none.
 const REQUIRED: &str = "needs-signing-state";
 /// Mainstay recognises these words.
-const LOST: &str = "its signing state is lost";
+pub(super) const LOST: &str = "its signing state is lost";
 
 /// The first change of an order for a validator with a signing state of its own.
 pub(super) fn require(args: &Args, survey: &Survey) -> io::Result<()> {
@@ -31,8 +31,8 @@ pub(super) fn require(args: &Args, survey: &Survey) -> io::Result<()> {
 
 /// Only the file that the node reads counts, and no backup of it.
 fn find_lack(args: &Args, survey: &Survey) -> Option<String> {
-    let has_tower = survey.used_states.iter().any(|file| name_of(file) != SIGNING_STATE);
-    if let Some(file) = find_configured(args, survey).filter(|_| !has_tower) {
+    let has_votes = survey.used_states.iter().any(|file| name_of(file) != SIGNING_STATE);
+    if let Some(file) = find_configured(args, survey).filter(|_| !has_votes) {
         let lack = match signing::examine(&args.home.join(file)) {
             Ok(Shows::Signing) => return None,
             _ if !args.home.join(file).exists() => "is missing",
@@ -41,22 +41,26 @@ fn find_lack(args: &Args, survey: &Survey) -> Option<String> {
         };
         return Some(format!("{} {lack}", file.display()));
     }
-    let is_among_data = |file: &PathBuf| {
-        file.parent()
-            .is_some_and(|folder| folder.ends_with("data") || args.reset.iter().any(|data| data == folder))
-    };
     match &survey.unreadable_state {
         Some(file) => Some(format!("{} is empty or damaged", file.display())),
-        None if has_tower || survey.used_states.iter().any(is_among_data) => None,
+        None if has_votes || survey.used_states.iter().any(|file| is_among_data(args, file)) => None,
         None => Some("no file among its data shows what it has signed".into()),
     }
 }
 
-/// Of the home that is nearest to the data, or else of the outermost.
+pub(super) fn is_among_data(args: &Args, file: &Path) -> bool {
+    file.parent().is_some_and(|folder| folder.ends_with("data") || args.reset.iter().any(|data| data == folder))
+}
+
 fn find_configured<'a>(args: &Args, survey: &'a Survey) -> Option<&'a PathBuf> {
+    Some(find_home(args, survey)?.1)
+}
+
+/// The home of `CometBFT` that is nearest to the data, or else the outermost, with the file of its signing state.
+pub(super) fn find_home<'a>(args: &Args, survey: &'a Survey) -> Option<(&'a PathBuf, &'a PathBuf)> {
     let homes = survey.configured_states.iter();
     let around_data = homes.clone().rfind(|(home, _)| args.reset.iter().any(|data| data.starts_with(home)));
-    Some(around_data.or_else(|| homes.min_by_key(|(home, _)| home.iter().count()))?.1)
+    around_data.or_else(|| homes.min_by_key(|(home, _)| home.iter().count()))
 }
 
 pub(super) fn check_before_start(args: &Args) -> io::Result<()> {

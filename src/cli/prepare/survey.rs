@@ -14,7 +14,10 @@ use mainstay_resources::SigningState;
 use toml_edit::DocumentMut;
 
 use super::{
-    Args, checkpoint, files,
+    Args, checkpoint,
+    copies::LARGEST_SIGNING_STATE,
+    files,
+    layout::Layout,
     names::{self, Kept, name_of},
     record,
     room::Usage,
@@ -34,6 +37,7 @@ pub(super) struct Survey {
     pub settings: Vec<PathBuf>,
     /// The links to folders that are no data.
     pub links: Vec<PathBuf>,
+    pub layout: Layout,
     /// By device.
     pub usage: BTreeMap<u64, Usage>,
     pub signs: Option<String>,
@@ -232,6 +236,7 @@ impl Walk<'_> {
         } else if is_data && self.measures_until.is_none_or(|end| Instant::now() < end) {
             let file = entry.metadata()?;
             let usage = self.found.usage.entry(file.dev()).or_insert_with(|| Usage::at(&parent.real));
+            self.found.layout.insert(parent.path.clone());
             usage.data += file.blocks() * 512;
             usage.to_copy += if checkpoint::can_link(path, &file) { 0 } else { file.len() };
         }
@@ -251,6 +256,9 @@ impl Walk<'_> {
                 found.signs.get_or_insert_with(|| path.display().to_string());
                 if is_state {
                     found.used_states.push(path.to_owned());
+                    if fs::metadata(real).is_ok_and(|file| file.len() > LARGEST_SIGNING_STATE) {
+                        found.obstacle.get_or_insert(format!("{} is too large to be copied", path.display()));
+                    }
                 } else if !std::mem::replace(&mut found.has_other_signing_file, true) {
                     found.signs = Some(path.display().to_string());
                 }

@@ -64,7 +64,7 @@ impl Diagnosis {
 pub fn describe_caution(family: Family) -> String {
     let place = match family {
         Family::CometBFT => "priv_validator_state.json, or that of its signer",
-        Family::Solana => "the tower",
+        Family::Solana => "the vote history and the tower",
         Family::EthereumConsensus => "the slashing protection",
         Family::EthereumExecution | Family::Substrate | Family::Other => "which may be in its database",
     };
@@ -155,7 +155,7 @@ mod tests {
 
     const FAMILIES: [(Family, &str); 6] = [
         (Family::CometBFT, "priv_validator_state.json"),
-        (Family::Solana, "tower"),
+        (Family::Solana, "vote history and the tower"),
         (Family::EthereumConsensus, "slashing protection"),
         (Family::EthereumExecution, "database"),
         (Family::Substrate, "database"),

@@ -78,6 +78,9 @@ pub struct Client {
     pub archive_switches: Vec<String>,
     /// It is an archive by default, unless it has one of these flags.
     pub archive_unless: Vec<String>,
+    /// Whether it is known to keep no more than new data have, by default or with one of these settings. Otherwise it is not reset.
+    pub prunes_by_default: bool,
+    pub pruned_with: Vec<String>,
     /// The ends of the names of settings about history, with the values that keep no more than new data have: a word, `any`, or
     /// a range such as `1..128`. Every other value is a doubt.
     pub pruned_values: BTreeMap<String, Vec<String>>,
@@ -85,7 +88,7 @@ pub struct Client {
     pub written_defaults: BTreeMap<String, Vec<String>>,
     /// The place in its source which shows that a kill loses nothing. For a beacon node, that of its validator client.
     pub kill_is_safe: Option<String>,
-    /// The settings with which that does not hold.
+    /// The settings with which a kill can lose something, in any container.
     pub kill_harms_with: Vec<String>,
     /// Whether it waits for doppelgangers unless a setting turns that off.
     pub doppelgangers_by_default: bool,
@@ -100,8 +103,8 @@ pub struct Client {
     /// Files that it has, and folders that are not empty, only if it signs.
     pub signing_files: Vec<String>,
     pub signing_folders: Vec<String>,
-    /// The file that has all of its signing state; a `*` stands for any text. Without it, no validator of it gets new data.
-    pub signing_state_file: Option<String>,
+    /// The files that have all of its signing state; a `*` stands for any text. Without one, no validator of it gets new data.
+    pub signing_state_files: Vec<String>,
     /// For a signer or a validator client: the settings that name the record of its signatures. Without one, that is at
     /// `record_in_home` of the folder that the others name.
     pub record_settings: Vec<String>,

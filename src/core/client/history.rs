@@ -1,12 +1,13 @@
 //! Whether a client keeps a history that a new sync does not bring back, or only after weeks.
 //!
 //! No list has every setting that keeps some. So each one that speaks of history, or of what is stored, is a doubt, unless a
-//! file in `clients/` says that its value keeps no more than a new node has.
+//! file in `clients/` says that its value keeps no more than a new node has. Likewise, a client's default is a doubt unless its
+//! file says that it prunes.
 
 use serde_json::Value;
 
 use super::{
-    Client, ContainerSetup, Names, Setting, Settings, collect_names, has_any_word, items, list_clients,
+    Client, ContainerSetup, Names, Setting, Settings, Software, collect_names, has_any_word, items, list_clients,
     list_command, slug, text,
 };
 
@@ -16,8 +17,9 @@ static SWITCHES: Names = Names::new(|| collect_names(|client| &client.archive_sw
 
 /// What makes a setting one about history.
 #[rustfmt::skip]
-const HISTORY: [&str; 13] = [
+const HISTORY: [&str; 15] = [
     "archiv", "histor", "retain", "retention", "keep", "index", "prun", "gcmode", "preimage", "safedb", "ledger-size",
+    "blockstore-size", "snapgen",
     // AvalancheGo has its pruning there.
     "chain-config-dir", "chain-config-content",
 ];
@@ -161,6 +163,28 @@ impl Settings {
 }
 
 impl ContainerSetup {
+    /// Whether it runs a node whose file says what it keeps.
+    pub(super) fn runs_known_node(&self) -> bool {
+        self.list_clients().any(|client| client.kind.is_some_and(Software::is_node))
+    }
+
+    /// Names its client, if no setting makes that prune and its default is not known to.
+    pub(super) fn find_unpruned_default(&self) -> Option<String> {
+        // A node of `CometBFT` reports its earliest block, and its pruning is in a file of its volume.
+        let has_history = |client: &Client| {
+            client
+                .kind
+                .is_some_and(|kind| kind.is_node() && !matches!(kind, Software::CometBft | Software::OpNode))
+        };
+        let is_settled = |client: &Client| {
+            client.prunes_by_default
+                || !client.archive_unless.is_empty()
+                || client.pruned_with.iter().any(|name| self.settings.find_enabled(&[name]).is_some())
+        };
+        let client = self.list_clients().find(|client| has_history(client) && !is_settled(client))?;
+        (!self.list_clients().any(|client| client.has_no_data)).then(|| format!("the default of {}", client.name))
+    }
+
     pub fn find_archive(&self) -> Option<String> {
         let is_pruned = |client: &Client| {
             let mut flags = self.settings.all.iter().filter(|setting| setting.is_flag() && setting.is_enabled());

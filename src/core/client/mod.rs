@@ -41,6 +41,8 @@ pub struct PodSetup {
     pub archive: Option<String>,
     /// The settings by which one may keep more than new data would have.
     pub history_doubt: Option<String>,
+    /// The containers whose client has a file that says what it keeps.
+    pub known_nodes: Box<[Box<str>]>,
     pub unread: Box<[UnreadSettings]>,
     pub ephemeral_volumes: Box<[EphemeralVolume]>,
     /// From this height on, the Cosmos SDK refuses every block, in any release (0.53.4, `checkHalt`).
@@ -81,7 +83,13 @@ impl PodSetup {
             key_secrets: key_secrets::list(pod_spec, &containers),
             archive: containers.iter().find_map(ContainerSetup::find_archive),
             history_doubt: history::describe_doubts(containers.iter().flat_map(|setup| &setup.settings.all))
-                .or_else(|| history::find_editing_script(pod_spec)),
+                .or_else(|| history::find_editing_script(pod_spec))
+                .or_else(|| containers.iter().find_map(ContainerSetup::find_unpruned_default)),
+            known_nodes: containers
+                .iter()
+                .filter(|of| of.runs_known_node())
+                .map(|of| of.name.as_str().into())
+                .collect(),
             unread: unread.collect(),
             sequencer: sequencer::SequencerSetup::read(&containers),
             restart: restart::RestartSetup::read(&containers),

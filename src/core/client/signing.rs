@@ -8,13 +8,13 @@ const FLAGS: [&str; 9] = ["dev", "alice", "bob", "charlie", "dave", "eve", "ferd
 const SUBCOMMANDS: [&str; 3] = ["vc", "validator_client", "validator-client"];
 
 static REMOTE_SIGNERS: Names = Names::new(|| collect_names(|client| &client.remote_signer_settings));
+static STATE_FILES: Names = Names::new(|| collect_names(|client| &client.signing_state_files));
 
 /// Whether a client keeps its signing state in a file of this name.
 pub fn is_signing_state_file(name: &str) -> bool {
-    let mut patterns = list_clients().iter().filter_map(|client| client.signing_state_file.as_deref());
-    patterns.any(|pattern| match pattern.split_once('*') {
+    STATE_FILES.iter().any(|pattern| match pattern.split_once('*') {
         Some((start, end)) => name.starts_with(start) && name.ends_with(end),
-        None => name == pattern,
+        None => name == *pattern,
     })
 }
 

@@ -13,7 +13,7 @@ impl Policy {
             Family::Solana => find_client("agave"),
             _ => None,
         };
-        let Some(client) = client.filter(|client| client.signing_state_file.is_some()) else {
+        let Some(client) = client.filter(|client| !client.signing_state_files.is_empty()) else {
             return Err("its signing state may be in its database: repair it yourself".into());
         };
         let report = pod.details.resync_report.as_deref();

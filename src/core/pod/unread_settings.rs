@@ -42,7 +42,14 @@ impl Policy {
     /// Why the pod keeps a history that new data lack, or may keep one.
     pub fn explain_history(&self, pod: &PodView) -> Option<String> {
         let by_doubt = || pod.list_history_doubts().next().map(explain_history_doubt);
-        self.explain_archive(pod).or_else(by_doubt)
+        let by_client = || {
+            let node = self.node_container(pod)?;
+            // A node of `CometBFT` reports its earliest block, whatever its program is.
+            let is_known = self.family == Family::CometBFT
+                || pod.details.setup.known_nodes.iter().any(|known| **known == node.name);
+            (!is_known).then(|| format!("the client in container {} is not known to prune its history", node.name))
+        };
+        self.explain_archive(pod).or_else(by_doubt).or_else(by_client)
     }
 
     /// Why the pod is an archive, or may be one by settings that cannot be read.

@@ -10,6 +10,18 @@ use super::{
     upgrade::FIRST_IMAGE,
 };
 
+/// Only a client that is known to prune is reset.
+const fn name_pruned_client(family: Family) -> &'static str {
+    match family {
+        Family::EthereumExecution => "geth",
+        Family::EthereumConsensus => "lighthouse bn",
+        Family::Substrate => "polkadot",
+        Family::Solana => "agave-validator --limit-blockstore-size",
+        Family::Other => "avalanchego",
+        Family::CometBFT => "",
+    }
+}
+
 impl Drill {
     /// Adds the steps `grow`, `memory`, `move`, `resync`, `upgrade`, `rollout`, `dialPeers` and `clearPackets` to each policy, as far as its role
     /// allows them, with every trial.
@@ -32,6 +44,9 @@ impl Drill {
                     "causes": ["DataCorrupt", "WrongState", "Behind", "Stalled"]});
             }
             let family = self.network_of(workload).family();
+            if matches!(workload.role, Role::FullNode | Role::Sentry) && workload.args.is_empty() {
+                workload.args = name_pruned_client(family).split_whitespace().map(Into::into).collect();
+            }
             if workload.role == Role::Validator && matches!(family, Family::CometBFT | Family::Solana) {
                 steps["resync"] = json!({"from": [{"prepare": "rollback"}, {"prepare": "download"}], "withoutSibling": true,
                     "causes": ["DataCorrupt", "WrongState"], "keepSigningState": true});

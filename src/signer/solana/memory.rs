@@ -121,14 +121,10 @@ impl Memory {
         Ok(last)
     }
 
-    /// The data of a file with a valid signature of the identity. The format: kind, signature, length, data.
+    /// The data of a file with a valid signature of the identity.
     fn signed<'b>(&self, bytes: &'b [u8]) -> Option<&'b [u8]> {
-        let (kind, rest) = bytes.split_first_chunk::<4>()?;
-        let (signature, rest) = rest.split_first_chunk::<64>()?;
-        let (length, data) = rest.split_first_chunk::<8>()?;
-        let fits = u32::from_le_bytes(*kind) <= 1 && u64::from_le_bytes(*length) == data.len() as u64;
-        let by = UnparsedPublicKey::new(&ED25519, self.public);
-        (fits && by.verify(data, signature).is_ok()).then_some(data)
+        let (signature, data) = split_signature(bytes)?;
+        UnparsedPublicKey::new(&ED25519, self.public).verify(data, signature).is_ok().then_some(data)
     }
 
     /// Replaces the validator's files. An older one is removed if `files` has none of its kind.
@@ -140,6 +136,22 @@ impl Memory {
     pub fn write_to(&self, folder: &Path, files: &Files) -> io::Result<()> {
         [&self.tower, &self.history].into_iter().try_for_each(|name| store(folder, name, files))
     }
+}
+
+/// The format of both files: kind, signature, length, data.
+fn split_signature(bytes: &[u8]) -> Option<(&[u8; 64], &[u8])> {
+    let (kind, rest) = bytes.split_first_chunk::<4>()?;
+    let (signature, rest) = rest.split_first_chunk::<64>()?;
+    let (length, data) = rest.split_first_chunk::<8>()?;
+    let fits = u32::from_le_bytes(*kind) <= 1 && u64::from_le_bytes(*length) == data.len() as u64;
+    fits.then_some((signature, data))
+}
+
+/// The last slot with a vote in the tower or vote history of any identity. Its signature is not checked.
+pub fn read_last_vote(file: &Path) -> Option<u64> {
+    let bytes = bounded(file).ok()??;
+    let (_, data) = split_signature(&bytes)?;
+    if file.file_name()?.to_str()?.starts_with("tower-") { slot(data) } else { history_slot(data) }
 }
 
 fn store(folder: &Path, name: &str, files: &Files) -> io::Result<()> {

@@ -1,6 +1,8 @@
 //! `mainstay prepare` on the home of a `CometBFT` node.
 
+mod last_start;
 mod old_data;
+mod solana;
 mod validators;
 mod volumes;
 mod with_operator;
@@ -126,6 +128,12 @@ impl Pod {
         assert_eq!(self.files("home"), before);
     }
 
+    #[track_caller]
+    fn assert_not_started(&self, words: &str) {
+        let (started, report) = (self.start_under(&[]).success(), self.read("report"));
+        assert!(!started && report.contains("its signing state is lost") && report.contains(words), "{report}");
+    }
+
     /// Returns the failure in its report.
     fn start(&self) -> Option<String> {
         drop(fs::remove_file(self.path("report")));
@@ -178,6 +186,34 @@ fn node_does_not_take_the_identity_that_comes_with_a_snapshot() {
     let download = "--restore=download=sh -c 'mkdir data/geth; echo new | tee data/geth/nodekey data/geth/blocks'";
     let pod = Pod::with_order("download").with_arguments(&["--reset=data", "--reset=wasm", download]);
     assert_eq!((pod.start(), pod.files("home")), (None, files(&[&KEYS, &[("data/geth/blocks", "new\n")]])));
+}
+
+#[test]
+fn archive_that_is_unpacked_at_the_wrong_level_fails_and_the_old_data_return() {
+    let download = "--restore=download=cp -r ../snapshot/data data";
+    let pod = Pod::with_order("download").with_arguments(&["--reset=data", download]);
+    pod.write("snapshot/data/blockstore.db/9.ldb", "new blocks");
+    pod.write(&format!("snapshot/{STATE}"), validators::SIGNED);
+    pod.assert_refused("data/data/blockstore.db in place of data/blockstore.db");
+}
+
+#[test]
+fn archive_that_is_unpacked_beside_the_data_fails_too() {
+    let download =
+        "--restore=download=sh -c 'echo new >data/archive.tar; mkdir state.db; echo new >state.db/9.ldb'";
+    let pod = Pod::with_order("download").with_arguments(&["--reset=data", download]);
+    assert!(pod.start().is_some_and(|why| why.contains("state.db in place of data/state.db")));
+    assert_eq!(pod.read("home/data/state.db/1.ldb"), "state");
+}
+
+#[test]
+fn full_node_does_not_take_the_signing_state_that_comes_with_a_snapshot() {
+    let download = "--restore=download=cp -r ../snapshot/data .";
+    let pod = Pod::with_order("download").with_arguments(&["--reset=data", "--reset=wasm", download]);
+    for name in ["new", "backup/priv_validator_state.json", "vote_history-Other.bin"] {
+        pod.write(&format!("snapshot/data/{name}"), validators::SIGNED);
+    }
+    assert_eq!((pod.start(), pod.files("home")), (None, files(&[&KEYS, &[("data/new", validators::SIGNED)]])));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use mainstay_demo::drill::{Outcome, Report};
 use super::{run, times_of};
 
 /// The family, the command, and what the page names. Model-labelled, from the options of the release in each comment.
-const KEEPING: [(&str, &str, &str); 13] = [
+const KEEPING: [(&str, &str, &str); 16] = [
     // reth 2.4
     ("EthereumExecution", "reth, node, --prune.sender-recovery.full", "the default of reth"),
     ("EthereumExecution", "reth, node, --full, --prune.account-history.before=20000000", "account-history-before"),
@@ -14,6 +14,10 @@ const KEEPING: [(&str, &str, &str); 13] = [
     // Jito's Agave 4.3 alpha
     ("Solana", "agave-validator, --no-voting, --enable-rpc-transaction-history", "transaction-history"),
     ("Solana", "agave-validator, --no-voting, --limit-ledger-size=2000000000", "limit-ledger-size"),
+    ("Solana", "agave-validator, --no-voting, --limit-blockstore-size=4000000000", "limit-blockstore-size"),
+    // Erigon 2, and a client without a file
+    ("EthereumExecution", "erigon, --http", "the default of Erigon"),
+    ("EthereumExecution", "own-client, --http", "not known to prune"),
     // Lighthouse 5.3.0
     ("EthereumConsensus", "lighthouse, bn, --slots-per-restore-point=32", "slots-per-restore-point"),
     // geth 1.17.5

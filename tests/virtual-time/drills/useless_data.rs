@@ -28,8 +28,8 @@ fn unexplained_fault_gets_one_trial_also_from_the_next_process() {
 fn partner_keeps_its_data_after_a_trial_in_vain() {
     let report = run(&format!(
         "network: {{family: EthereumExecution, blockTime: 2s, references: 2}}, workloads: [
-             {{name: op-node, client: opNode, policy: {{needs: [{{policy: geth, match: SameOrdinal}}], {STEPS}}}}},
-             {{name: geth, executionOf: op-node, policy: {{{STEPS}}}}}],
+             {{name: op-node, client: opNode, args: [op-node], policy: {{needs: [{{policy: geth, match: SameOrdinal}}], {STEPS}}}}},
+             {{name: geth, executionOf: op-node, args: [geth], policy: {{{STEPS}}}}}],
          events: [{{fault: stalled, targets: [op-node-0], endedBy: [patch]}}, {{fault: operatorDown, at: 16m, lasts: 20s}}],
          expect: alert, causes: [Stalled], for: 28m"
     ));

@@ -9,11 +9,13 @@ portSettings: [rpc-port]
 signingSettings: [vote-account, consensus-vote-account-path]
 homeSettings: [ledger]
 partSettings: [tower]
-# core/src/consensus/tower_storage.rs
-signingStateFile: tower-*.bin
+# core/src/consensus/tower_storage.rs, and for Alpenglow votor/src/vote_history_storage.rs (09f5c79)
+signingStateFiles: [tower-*.bin, vote_history-*.bin]
 fetchSettings: [known-validator]
 identityFiles: [validator-keypair.json]
 triedOn: RealProgram
+# Without a limit, it keeps every block.
+prunedWith: [limit-ledger-size, limit-blockstore-size]
 # Its archives are the files of its snapshots, and every node has an index of its accounts.
 prunedValues:
   snapshots-to-retain: [any]
@@ -26,3 +28,5 @@ prunedValues:
   accounts-index-limit: [any]
   accounts-index-scan-results-limit-mb: [any]
   limit-ledger-size: ["true", 1..200000000]
+  # Since 4.3. It counts coding shreds too.
+  limit-blockstore-size: ["true", 1..400000000]

@@ -24,3 +24,4 @@ work:
   counters:
   - rises: aptos_safety_rules_queries{method="construct_and_sign_vote_2chain",result="success"}
     while: aptos_validator_voting_power
+prunesByDefault: true

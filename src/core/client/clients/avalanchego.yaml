@@ -20,4 +20,5 @@ requests:
 # net_peerCount is always 0.
 - {path: /ext/info, method: info.peers, params: "{}", signals: [{signal: peers, pointer: /result/numPeers}]}
 - {method: eth_getBlockByNumber, params: '["{hexHeight}", false]', hash: /result/hash}
+prunesByDefault: true
 prunedValues: {pruning-enabled: ["true"]}

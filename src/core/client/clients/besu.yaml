@@ -7,6 +7,7 @@ chain: "1"
 apiAddress: rpc-http-host
 portSettings: [rpc-http-port]
 signingSettings: [miner-enabled]
+prunesByDefault: true
 archiveValues: {data-storage-format: [forest, archive]}
 homeSettings: [data-path]
 identityFiles: [key]

@@ -23,4 +23,5 @@ requests:
   - {signal: syncing, pointer: /result/initialblockdownload}
 - {method: getconnectioncount, signals: [{signal: peers, pointer: /result}]}
 - {method: getblockhash, params: "[{height}]", hash: /result}
+prunedWith: [prune]
 prunedValues: {prune: [1..100000], txindex: ["0"], blockfilterindex: ["0"], coinstatsindex: ["0"]}

@@ -8,3 +8,4 @@ metricsPath: /debug/metrics/prometheus
 chain: "137"
 signs: BySetting
 signingSettings: [miner-mine]
+prunesByDefault: true

@@ -8,3 +8,4 @@ metricsPath: /debug/metrics/prometheus
 chain: "56"
 signs: BySetting
 signingSettings: [miner-voteenable]
+prunesByDefault: true

@@ -7,3 +7,4 @@ port: 8545
 metricsPath: /debug/metrics/prometheus
 chain: "42220"
 signs: BySetting
+prunesByDefault: true

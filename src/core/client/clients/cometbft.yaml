@@ -7,7 +7,7 @@ portSettings: [rpc-laddr]
 signingSettings: [priv-validator-laddr]
 # node/node.go, privval/file.go
 remoteSignerSettings: [priv-validator-laddr]
-signingStateFile: priv_validator_state.json
+signingStateFiles: [priv_validator_state.json]
 archiveValues: {pruning: [nothing]}
 homeSettings: [home, daemon-home, chain-home, cmthome, tmhome]
 partSettings: [db-dir, db-path, priv-validator-state-file]

@@ -9,6 +9,7 @@ apiAddress: http-addr
 portSettings: [http-port, node-httpport]
 signs: OnlyByFlag
 signingSettings: [mine, geth-mine]
+prunesByDefault: true
 archiveValues: {gcmode: [archive], history-state: ["0"]}
 archiveSwitches: [eth-nopruning]
 homeSettings: [datadir, geth-datadir]
@@ -21,7 +22,7 @@ prunedValues:
   history-transactions: [1..2350000]
   history-logs: [1..2350000]
   txlookuplimit: [1..2350000]
-  history-chain: [postmerge]
+  history-chain: [postmerge, postprague]
 writtenDefaults:
   statehistory: [1..90000]
   transactionhistory: [1..2350000]
@@ -29,6 +30,6 @@ writtenDefaults:
   trienodefullvaluecheckpoint: [any]
   loghistory: [1..2350000]
   lognohistory: [any]
-  historymode: [all, postmerge]
+  historymode: [all, postmerge, postprague]
   maxheaderhistory: [any]
   maxblockhistory: [any]

@@ -5,3 +5,4 @@ programs: [quorumengineering-quorum, goquorum]
 refines: [geth]
 port: 8545
 metricsPath: /debug/metrics/prometheus
+prunesByDefault: true

@@ -10,6 +10,7 @@ metricsAddress: metrics-address
 portSettings: [http-port]
 signs: OnlyByFlag
 signingSettings: [validators-dir]
+prunesByDefault: true
 archiveValues: {prune-blobs: ["false"]}
 archiveSwitches: [reconstruct-historic-states]
 partSettings: [freezer-dir, validators-dir]

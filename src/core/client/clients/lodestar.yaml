@@ -19,3 +19,4 @@ keyStoreSettings: [importkeystores, keystore, keystoresdir, interopindexes, from
 recordSettings: [validatorsdbdir]
 recordHomeSettings: [datadir]
 recordInHome: validator-db
+prunesByDefault: true

@@ -7,6 +7,7 @@ portSettings: [rpc-addr]
 chain: mainnet
 chainIds: {mainnet: mainnet, testnet: testnet}
 signs: ByKeysInItsData
+prunesByDefault: true
 archiveSwitches: [archive]
 signingFiles: [validator_key.json]
 blockTime: 600ms

@@ -6,6 +6,7 @@ port: 8545
 chain: "1"
 portSettings: [jsonrpc-port]
 signingSettings: [init-ismining, initconfig-ismining, mining-enabled, miningconfig-enabled, keystore-blockauthoraccount, keystoreconfig-blockauthoraccount]
+prunesByDefault: true
 archiveValues: {pruning-mode: [none], pruningconfig-mode: [none], config: [archive]}
 partSettings: [init-basedbpath]
 identityFiles: [node.key.plain, jwt-secret, protection_keys]

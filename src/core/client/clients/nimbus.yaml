@@ -7,6 +7,7 @@ chain: mainnet
 portSettings: [rest-port]
 signs: ByKeysInItsData
 signingSettings: [web3-signer-url, keymanager]
+prunesByDefault: true
 archiveValues: {history: [archive]}
 homeSettings: [data-dir]
 signingFiles: [remote_keystore.json]

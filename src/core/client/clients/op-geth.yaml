@@ -9,4 +9,5 @@ chain: "10"
 apiAddress: http-addr
 signs: OnlyByFlag
 triedOn: RealProgram
+prunesByDefault: true
 prunedValues: {rollup-historicalrpc: [any]}

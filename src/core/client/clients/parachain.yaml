@@ -11,3 +11,4 @@ work:
   # A turn among 150 collators with slots of 12 s.
   within: 30m
   counters: [{rises: substrate_proposer_block_constructed_count}]
+prunesByDefault: true

@@ -5,3 +5,4 @@ programs: [pathfinder]
 namesakes: Programs
 port: 9545
 portSettings: [http-rpc, http-rpc-address]
+prunedWith: []

@@ -6,6 +6,7 @@ port: 9944
 chain: Polkadot
 portSettings: [rpc-port]
 signingSettings: [validator]
+prunesByDefault: true
 archiveValues: {pruning: [archive]}
 homeSettings: [base-path]
 identityFiles: [secret_ed25519]

@@ -9,4 +9,5 @@ metricsAddress: monitoring-host
 portSettings: [grpc-gateway-port, http-port]
 signs: OnlyByFlag
 identityFiles: [network-keys, metaData]
+prunesByDefault: true
 prunedValues: {beacon-db-pruning: ["true"], blob-retention-epochs: [1..4096]}

@@ -18,3 +18,6 @@ requests:
   params: '[{"block_number": {height}}]'
   signals: [{signal: block_time_skew, pointer: /result/timestamp, unit: Timestamp}]
 - {method: starknet_getBlockWithTxHashes, params: '[{"block_number": {height}}]', hash: /result/block_hash}
+# Since 0.16.4.
+prunedWith: [prune-mode]
+prunedValues: {prune-mode: ["true", 1..128]}

@@ -5,8 +5,7 @@ use super::*;
 /// As `CometBFT` writes it.
 pub const SIGNED: &str =
     "{\n  \"height\": \"5000\",\n  \"round\": 1,\n  \"step\": 3,\n  \"signature\": \"c2ln\"\n}";
-const OLDER: &str = r#"{"height": "4000", "round": 0, "step": 3}"#;
-const TOWER: &str = "data/tower-1_9-Ab12.bin";
+pub const OLDER: &str = r#"{"height": "4000", "round": 0, "step": 3}"#;
 /// Each unpacks a snapshot with an older state. One fails, and one first deletes all that it can.
 pub const COMMANDS: [&str; 5] = [
     "--reset=data",
@@ -15,7 +14,7 @@ pub const COMMANDS: [&str; 5] = [
     "--restore=wipe=sh -c 'rm -rf data .mainstay; cp -r ../snapshot/data .'",
     "--run=rollback=cp -r ../snapshot/data .",
 ];
-const METHODS: [&str; 5] = ["reset", "download", "broken", "wipe", "rollback"];
+pub const METHODS: [&str; 5] = ["reset", "download", "broken", "wipe", "rollback"];
 
 pub fn validator(method: &str) -> Pod {
     let pod = Pod::with_order(method).with_arguments(&COMMANDS);
@@ -40,17 +39,6 @@ fn own_state_outlasts_every_method_and_only_with_an_order_that_knows_of_it() {
         pod.order(&json!({"method": method}));
         pod.assert_refused("shows that this node signs");
     }
-}
-
-#[test]
-fn tower_is_kept_and_that_of_a_snapshot_is_deleted() {
-    let pod = validator("download");
-    fs::remove_file(pod.path(&format!("home/{STATE}"))).unwrap();
-    pod.add(&[(TOWER, "own votes")]);
-    pod.write(&format!("snapshot/{TOWER}"), "older votes");
-    pod.write("snapshot/data/tower-1_9-Other.bin", "other votes");
-    assert_eq!((pod.start(), pod.read(&format!("home/{TOWER}"))), (None, "own votes".into()));
-    assert!(!pod.path("home/data/tower-1_9-Other.bin").exists());
 }
 
 #[test]
