@@ -42,6 +42,7 @@ spec:
   chainId: "1337"
   blockTime: 2s
   stalledAfter: 20s
+  client: {name: geth, grace: 2s}
   allowedNamespaces: [demo]
 ---
 apiVersion: apps/v1

@@ -16,9 +16,6 @@ use super::{
 /// The limit of `needs` and of `joins`.
 pub(crate) const MOST_PARTNERS: usize = 8;
 
-/// In seconds: the default grace period of Kubernetes.
-const GRACE_IF_HUNG: u64 = 30;
-
 /// `steps`: those beside the preset's.
 pub(crate) fn write_policy(
     component: &Component<'_>,
@@ -77,26 +74,13 @@ fn write_steps(policy: &mut Resource, component: &Component<'_>, further: Map<St
     let (workload, role) = (component.workload, component.role.value);
     let adds_label =
         component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
-    // The grace period is that of the whole pod, whose other containers may have data of their own. A client that needs very long
-    // to end may be just as long without an answer while it writes.
-    let shortens_grace = component.guess.client.is_none_or(|client| client.grace.is_none_or(|grace| grace.as_millis() <= 300_000))
-            && !matches!(role, Role::Validator | Role::Signer)
-            // The preset cuts that of a relayer or an oracle further.
-            && !(matches!(role, Role::Relayer | Role::Oracle) && workload.containers.len() == 1 && component.guess.client.is_some_and(|client| client.kill_is_safe.is_some()))
-            && workload.pod_spec["terminationGracePeriodSeconds"].as_u64() > Some(2 * GRACE_IF_HUNG)
-            && workload.containers.iter().all(|other| {
-                other.name == component.container.name || other.is_no_node() || !other.guess().is_empty()
-            });
-    if !adds_label && !shortens_grace && further.is_empty() {
+    if !adds_label && further.is_empty() {
         return;
     }
     let mut steps = Value::Object(further);
     (steps["restart"], steps["page"]) = (json!({}), json!({}));
     if matches!(role, Role::FullNode | Role::Sentry) {
         steps["reroute"] = if adds_label { json!({"addLabel": true}) } else { json!({}) };
-    }
-    if shortens_grace {
-        steps["restart"]["graceIfHung"] = format!("{GRACE_IF_HUNG}s").into();
     }
     policy.set("remediation", steps, None);
 }

@@ -1,10 +1,13 @@
-//! Which pod may be killed before its grace period is over. One that shows any sign of life may be writing its state.
+//! How long a pod gets to end. One that shows any sign of life may be writing its state, and a long write can look like a hang.
+
+use mainstay_resources::RestartCost;
 
 use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
-    pod::PodView,
+    plan::Step,
+    pod::{DEFAULT_GRACE, PodView},
     policy::{Key, Policy},
-    signal::{Mono, Signal},
+    signal::{Fault, Mono, Signal},
 };
 
 /// Milliseconds.
@@ -14,23 +17,32 @@ pub const SHORT_GRACE: u64 = 5;
 
 impl Fleet {
     /// In seconds; `None` if the pod keeps its own.
-    pub fn find_shorter_grace(&self, policy: &Key, uid: &str, now: Mono) -> Option<u32> {
+    pub fn find_grace(&self, policy: &Key, uid: &str, step: Step, now: Mono) -> Option<u32> {
         let entry = self.policies.get(policy)?;
-        let (target, written) = (entry.targets.get(uid)?, entry.policy.escalation.restart?.grace_if_hung);
+        let target = entry.targets.get(uid)?;
         let pod = &target.pod;
-        let by_default = || (target.has_short_wait() && is_kill_safe(&entry.policy, pod)).then_some(SHORT_GRACE);
-        let grace = written.map(|grace| grace / 1_000).or_else(by_default)?;
-        // A signer needs its time to seal its term.
-        let is_member =
-            self.group_members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
-                || crate::pod::is_labelled_as_signer(&pod.labels);
+        // A signer needs its time to seal its term, and admission has checked that of a member.
+        if self.group_members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
+            || crate::pod::is_labelled_as_signer(&pod.labels)
+        {
+            return None;
+        }
         // The grace period is that of all containers, and each may have a policy of its own.
-        let mut watchers = self.selecting.get(uid)?.iter().filter_map(|key| self.policies.get(key));
-        let is_lifeless = watchers.all(|entry| {
+        let watchers = self.selecting.get(uid)?.iter().filter_map(|key| self.policies.get(key));
+        let needs = watchers.clone().filter_map(|entry| find_needed_grace(entry, entry.targets.get(uid)?));
+        let full = needs.fold(pod.grace, u64::max);
+        let is_lifeless = watchers.clone().all(|entry| {
             entry.policy.escalation.failover.is_none()
                 && entry.targets.get(uid).is_some_and(|target| self.is_lifeless(entry, target, now))
         });
-        u32::try_from(grace).ok().filter(|_| grace < pod.grace && !is_member && is_lifeless)
+        let restart = entry.policy.escalation.restart.filter(|_| step == Step::Restart && is_lifeless);
+        let short = restart.and_then(|restart| {
+            let by_default =
+                || (target.has_short_wait() && is_kill_safe(&entry.policy, pod)).then_some(SHORT_GRACE);
+            restart.grace_if_hung.map(|grace| grace / 1_000).or_else(by_default)
+        });
+        let grace = short.map_or(full, |short| short.min(full));
+        u32::try_from(grace).ok().filter(|_| grace != pod.grace)
     }
 
     /// A closed port may be that of a process which shuts down or starts.
@@ -41,6 +53,16 @@ impl Fleet {
             && ports.all(|port| port.micros == 0 && is_long(port.since))
             && !self.still_signs(entry, target, target, now)
     }
+}
+
+/// What its database needs, whatever the pod has. A hung node that writes each block as it commits it has no state in memory to
+/// save, so it keeps its own period if its work is lost meanwhile, or if its owner has chosen a short one.
+fn find_needed_grace(entry: &PolicyEntry, target: &TargetEntry) -> Option<u64> {
+    let policy = &entry.policy;
+    let has_nothing_to_save =
+        policy.restart_cost() != RestartCost::High && target.state.latest_values.fault == Some(Fault::Hung);
+    let can_wait = policy.serves_clients() && entry.targets.len() > 1 && target.pod.grace >= DEFAULT_GRACE;
+    policy.find_needed_grace().filter(|_| can_wait || !has_nothing_to_save)
 }
 
 /// Nothing is known of what other containers write, or of what a hook does.

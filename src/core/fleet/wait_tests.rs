@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     health::HealthState,
+    plan::Step,
     pod::PodView,
     policy::{Key, Policy},
     signal::{CounterReading, Mono, Now, Poll, QuorumReport, Reported, Server, Signal, Timeout, Value, Wall},
@@ -134,11 +135,14 @@ fn grace_is_cut_only_if_no_container_loses_anything_by_a_kill() {
         (json!([own]), Some(5)),
         (json!([own, {"name": "proxy"}]), Some(5)),
         (json!([own, {"name": "database", "volumeMounts": mounts}]), None),
+        (json!([{"name": "signer", "image": "offchainlabs/prysm/validator:v7.1.6"}]), None),
+        (json!([{"name": "signer", "image": "own", "args": ["--wallet-dir=/wallet"]}]), None),
+        (json!([{"name": "signer", "image": "own", "args": ["--validator-keys=/keys:/passwords"]}]), None),
         (json!([{"name": "signer", "lifecycle": {"preStop": {"sleep": {"seconds": 9}}}}]), None),
     ] {
         let mut watch = Watch::of_signer(&containers);
         watch.hang();
-        assert_eq!(watch.fleet.find_shorter_grace(&key(), "a", watch.now), grace, "{containers}");
+        assert_eq!(watch.fleet.find_grace(&key(), "a", Step::Restart, watch.now), grace, "{containers}");
     }
 }
 
@@ -197,5 +201,25 @@ fn nodes_that_share_a_key_are_in_doubt_and_not_at_fault_while_no_commit_has_it()
             watch.fleet.file_commit(&key(), &commit, watch.now);
         }
         assert_eq!(watch.list_states(), [state; 2]);
+    }
+}
+
+#[test]
+fn node_gets_the_time_that_its_database_needs_unless_it_has_nothing_to_save() {
+    let written = json!({"remediation": {"restart": {"graceIfHung": "60s"}}});
+    let rollup = json!({"telemetry": [{"name": "rpc", "opNode": {"port": 9545}}]});
+    for (family, spec, hangs, grace) in [
+        (Family::EthereumExecution, json!({}), true, Some(300)),
+        (Family::EthereumExecution, json!({"client": {"name": "geth", "grace": "20s"}}), true, None),
+        (Family::EthereumExecution, written, true, Some(60)),
+        (Family::EthereumExecution, rollup, true, None),
+        (Family::Solana, json!({}), true, Some(60)),
+        (Family::CometBFT, json!({}), false, Some(120)),
+        (Family::CometBFT, json!({}), true, None),
+    ] {
+        let mut watch = Watch::new(family, &spec, vec![pod_with(&json!([{"name": "node"}]), &json!([]))]);
+        watch.run(30, |_, _| answer(&[(Signal::Head, 1)], Reported::default()));
+        watch.run(if hangs { 200 } else { 0 }, |_, _| silence(Some(Timeout::Answer)));
+        assert_eq!(watch.fleet.find_grace(&key(), "a", Step::Restart, watch.now), grace, "{family:?} {spec}");
     }
 }

@@ -12,6 +12,7 @@ mod unread_settings;
 mod view;
 
 pub use details::{ContainerView, PodDetails, PullState, is_labelled_as_signer, is_pull_failure};
+pub(crate) use json::DEFAULT_GRACE;
 pub use pinned_images::{PinnedImage, PinnedImages, respell_image};
 pub use readiness::Gate;
 pub use rotation::{Place, Rotation, ServiceFacts, Services, Switch};

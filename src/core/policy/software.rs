@@ -54,13 +54,20 @@ impl Policy {
         of_client.or_else(|| self.list_software().map(Software::restart_cost).max()).unwrap_or(RestartCost::High)
     }
 
-    /// Whether the file of every client that its sources may read shows that a kill loses nothing.
+    /// Whether its sources read only software of which some client loses nothing by a kill. Each pod may show another client.
     pub fn is_kill_safe(&self) -> bool {
         let is_safe = |software| {
-            let clients = list_clients().iter().filter(|client| client.kind == Some(software));
-            clients.map(|client| client.kill_is_safe.is_some()).min() == Some(true)
+            list_clients().iter().any(|client| client.kind == Some(software) && client.kill_is_safe.is_some())
         };
         self.list_software().map(is_safe).min() == Some(true)
+    }
+
+    /// The seconds in which its nodes can end without damage to their database; `None` if they have none.
+    pub fn find_needed_grace(&self) -> Option<u64> {
+        let has_database = |software: Software| software.is_node() && software != Software::OpNode;
+        let is_node = matches!(self.role, Role::FullNode | Role::Sentry | Role::Validator)
+            && self.list_software().map(has_database).max().unwrap_or(true);
+        is_node.then(|| super::preset(self, self.role).least_grace)
     }
 }
 

@@ -19,6 +19,8 @@ mod look;
 mod steps;
 pub mod unreadable;
 
+/// What a longer grace period than the pod's own leaves of `within` (milliseconds).
+const LEAST_TIME_TO_START: u64 = 300_000;
 /// Interval while the network belongs to another installation (milliseconds).
 const TICK: u64 = 30_000;
 /// How long the other installation has to end a deleted remediation (milliseconds).
@@ -87,15 +89,8 @@ impl<'a> RunningRemediation<'a> {
         let uid = object.metadata.uid.clone()?;
         let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
         let created_at = ctx.known.ages.created(&uid, stamped(&object), ctx.now()).0;
-        let mut order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
-        // `within` begins when the old pod has ended, so the deadline and the lock allow for its whole grace period.
-        let old_pod = ctx
-            .stores
-            .pods
-            .get(&key.namespace, &object.spec.target.pod)
-            .filter(|pod| pod.uid == order.uid && order.step == Step::Restart);
-        order.within = order.within.saturating_add(old_pod.map_or(0, |pod| pod.grace.saturating_mul(1_000)));
-        Some(Self {
+        let order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
+        let mut running = Self {
             ctx,
             was_interrupted: object.phase() == Phase::Acting,
             object,
@@ -105,7 +100,21 @@ impl<'a> RunningRemediation<'a> {
             services: Vec::new(),
             switch: Switch::default(),
             batch: Vec::new(),
-        })
+        };
+        // `within` begins when the old pod has ended, so the deadline and the lock allow for its whole grace period.
+        let old_pod = ctx
+            .stores
+            .pods
+            .get(&running.key.namespace, &running.object.spec.target.pod)
+            .filter(|pod| pod.uid == running.order.uid && running.order.step == Step::Restart);
+        if let Some(pod) = old_pod {
+            let within = running.order.within;
+            // Most pods do not use a lengthened period, so it puts off neither the next step nor the page, if time is left to start.
+            let granted = u64::from(running.find_grace().unwrap_or(0)) * 1_000;
+            let least = granted + within.min(LEAST_TIME_TO_START);
+            running.order.within = within.saturating_add(pod.grace.saturating_mul(1_000)).max(least);
+        }
+        Some(running)
     }
 
     async fn run(&mut self) -> Option<u64> {

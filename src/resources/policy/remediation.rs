@@ -88,10 +88,11 @@ pub struct Reroute {
 #[serde(rename_all = "camelCase")]
 #[x_kube(validation = Rule::new("!has(self.within) || !self.within.matches('^[0-9]{1,6}(ms|s|m|h)$') || (duration(self.within) >= duration('10s') && duration(self.within) <= duration('168h'))").message("within: between 10s and 168h").field_path(".within"))]
 pub struct Restart {
-    /// Time from the end of the old pod to a healthy target. Default: the preset's.
+    /// Time from the end of the old pod to a healthy target. If Mainstay gives the pod more than its own grace period, the
+    /// difference counts against this, down to 5m. Default: the preset's.
     pub within: Option<Duration>,
     /// A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for its wait, or for two
-    /// minutes. Any other pod keeps its own, and so does a member of a failover group. Default: 5s where a kill loses nothing.
+    /// minutes. Any other pod gets its full period, and so does a member of a failover group. Default: 5s where a kill loses nothing.
     pub grace_if_hung: Option<Duration>,
     /// Maximum number of restarts in one incident. Default: the preset's, which a replica gets back after some minutes of work.
     #[schemars(range(min = 1, max = 10))]

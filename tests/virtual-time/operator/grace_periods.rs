@@ -10,8 +10,12 @@ use super::scenario::{FULL_NODES, MINUTE, Scenario, WARM_UP, policy_with};
 const POD: &str = "full-nodes-1";
 
 async fn start(labels: &Value, fields: &Value) -> Scenario {
+    start_with_grace(600, labels, fields).await
+}
+
+async fn start_with_grace(seconds: u64, labels: &Value, fields: &Value) -> Scenario {
     let (mut scenario, mut set) = (Scenario::empty(), stateful_set(FULL_NODES, 3));
-    set["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(600);
+    set["spec"]["template"]["spec"]["terminationGracePeriodSeconds"] = json!(seconds);
     set["spec"]["template"]["metadata"]["labels"]
         .as_object_mut()
         .unwrap()
@@ -75,4 +79,13 @@ async fn member_of_a_failover_group_keeps_its_grace() {
     let scenario = start(&json!({"mainstay.dev/signer": "a"}), &with_short_grace()).await;
     scenario.hang(POD);
     assert_eq!(wait_for_granted_grace(&scenario).await, Value::Null);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pod_with_the_default_grace_gets_that_of_its_family_and_its_restart_allows_for_it() {
+    let scenario = start_with_grace(30, &json!({}), &json!({"remediation": {"restart": {"within": "1m"}}})).await;
+    scenario.hang(POD);
+    assert_eq!(wait_for_granted_grace(&scenario).await, 120);
+    scenario.wait_until_restarted(POD).await;
+    scenario.finish();
 }

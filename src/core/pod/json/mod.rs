@@ -20,7 +20,7 @@ mod details;
 mod raw;
 
 /// The default grace period of Kubernetes (seconds).
-const DEFAULT_GRACE: u64 = 30;
+pub const DEFAULT_GRACE: u64 = 30;
 /// The kubelet may note that a container is not ready only after it has started it again (seconds).
 const UNREADY_WITHIN: i64 = 60;
 /// Limits on the memory per pod.

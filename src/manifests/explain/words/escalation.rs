@@ -2,7 +2,7 @@
 
 use mainstay_core::{
     plan::Step,
-    policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep, preset},
+    policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep},
     snapshot::{time_of_relapse, time_to_have_helped},
 };
 use mainstay_resources::{
@@ -102,13 +102,14 @@ impl Page {
                 );
             } else if policy.is_kill_safe() {
                 let text = format!("  a pod that hangs gets {} s to end", mainstay_core::fleet::SHORT_GRACE);
-                self.from(&text, false, "the source of its client shows that a kill loses nothing");
+                self.from(&text, false, "if the source of its client shows that a kill loses nothing");
             }
-            let grace = preset(policy, policy.role).least_grace;
-            self.origin(
-                &format!("  its pods should have terminationGracePeriodSeconds of {grace} or more"),
-                "preset: with less time, databases of this family lose blocks or break",
-            );
+            if let Some(grace) = policy.find_needed_grace() {
+                self.origin(
+                    &format!("  a pod that may be writing gets {grace} s to end, or its own grace period if that is longer"),
+                    "preset: with less time, databases of this family lose blocks or break",
+                );
+            }
         }
     }
 

@@ -131,11 +131,17 @@ impl RunningRemediation<'_> {
         Ok(pod.filter(|pod| pod.uid == target.uid))
     }
 
+    /// In seconds; `None` if the target keeps its own.
+    pub(super) fn find_grace(&self) -> Option<u32> {
+        self.ctx.fleet().find_grace(&self.policy_key(), &self.order.uid, self.order.step, self.ctx.clock.mono())
+    }
+
     async fn remove_target(&self, method: RestartMethod, resource_version: &str) -> Outcome {
         let target = &self.object.spec.target;
-        let grace = self.ctx.fleet().find_shorter_grace(&self.policy_key(), &target.uid, self.ctx.clock.mono());
+        // On a lost machine, no process learns of its deletion.
+        let is_lost = self.order.step == Step::Move && method == RestartMethod::Delete;
         let order = cluster::RestartOrder {
-            grace: grace.filter(|_| self.order.step == Step::Restart),
+            grace: self.find_grace().filter(|_| !is_lost),
             namespace: self.key.namespace.clone(),
             pod: target.pod.clone(),
             uid: target.uid.clone(),

@@ -145,6 +145,10 @@ fn find_objection(running: &RunningRemediation<'_>) -> Option<Progress> {
 }
 
 async fn evict(running: &RunningRemediation<'_>, pod: &PodView) -> Progress {
-    let order = cluster::RestartOrder::of(pod, RestartMethod::Eviction);
+    // The old data may be wanted back.
+    let order = cluster::RestartOrder {
+        grace: running.find_grace(),
+        ..cluster::RestartOrder::of(pod, RestartMethod::Eviction)
+    };
     written(running, "the pod cannot be evicted", &cluster::restart(&running.ctx.clients.actuator, &order).await)
 }
