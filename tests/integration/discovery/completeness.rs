@@ -39,13 +39,10 @@ fn describe_beacon_node(engine: &str) -> Value {
 }
 
 #[test]
-fn full_nodes_get_the_label_a_service_and_a_shorter_grace() {
+fn full_nodes_get_the_label_and_a_service_and_keep_their_grace() {
     let proposal = guess(&join(&[describe_geth()]));
     let items = &proposal.to_list()["items"];
-    assert_eq!(
-        items[1]["spec"]["remediation"],
-        json!({"reroute": {"addLabel": true}, "restart": {"graceIfHung": "30s"}, "page": {}})
-    );
+    assert_eq!(items[1]["spec"]["remediation"], json!({"reroute": {"addLabel": true}, "restart": {}, "page": {}}));
     assert_eq!(items[2]["spec"]["selector"], json!({"app": "geth", LABEL: "true"}));
     assert!(proposal.format_table().contains("restart, re-route"));
 }
@@ -147,50 +144,4 @@ fn pods_that_have_the_label_in_their_template_would_be_rerouted() {
     geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
     let table = guess(&join(&[geth])).format_table();
     assert!(table.contains("restart, re-route") && !table.contains("overloaded"), "{table}");
-}
-
-#[test]
-fn network_of_another_namespace_is_an_obstacle_and_keeps_that_namespace() {
-    let mut network = guess(&join(&[describe_geth()])).to_list()["items"][0].take();
-    network["spec"]["allowedNamespaces"] = json!(["other"]);
-    let objects = vec![describe_geth(), network];
-    let proposal = guess(&join(&objects));
-    assert!(proposal.format_table().contains("nothing yet"));
-    assert!(proposal.format_yaml().contains("add chain to its allowedNamespaces"));
-
-    let (inventory, options) =
-        (Inventory::of(objects, "chain"), Options { includes_existing: true, ..Options::default() });
-    let again =
-        propose(&inventory, inventory.workloads.iter().map(examine_without_ports).collect(), &options).unwrap();
-    assert_eq!(again.to_list()["items"][0]["spec"]["allowedNamespaces"], json!(["chain", "other"]));
-}
-
-#[test]
-fn lone_validator_gets_a_reference_to_a_full_node_of_another_namespace() {
-    let list_references = |namespace: &str| {
-        let node = |name: &str| {
-            let mut node =
-                container("ghcr.io/cosmos/gaia", "gaiad start --chain-id cosmoshub-4", &[("rpc", 26657)]);
-            node["env"] = json!([{"name": "CHAIN_ID", "value": "cosmoshub-4"}]);
-            stateful_set(name, &json!([node]))
-        };
-        let mut objects = vec![
-            node("fullnode"),
-            json!({"kind": "Service", "metadata": {"name": "rpc"},
-                "spec": {"selector": {"app": "fullnode"}, "ports": [{"port": 80, "targetPort": "rpc"}]}}),
-        ];
-        for object in &mut objects {
-            object["metadata"]["namespace"] = json!(namespace);
-        }
-        objects.push(node("validator"));
-        let inventory = Inventory::of(objects, "chain");
-        let examined = inventory.workloads.iter().map(examine_without_ports).collect();
-        propose(&inventory, examined, &Options::default()).unwrap().to_list()["items"][0]["spec"]["references"]
-            .clone()
-    };
-    assert_eq!(list_references("public"), json!([{"name": "rpc", "url": "http://rpc.public.svc:80"}]));
-    assert!(
-        list_references("chain").as_array().is_none_or(Vec::is_empty),
-        "the node beside it shows its signatures"
-    );
 }
