@@ -36,8 +36,19 @@ spec:
     spec:
       containers:
       - name: proxy
-        image: haproxy:3.2
+        image: haproxy:3.4
         ports: [{name: rpc, containerPort: 26657}, {name: grpc, containerPort: 9090}]
         readinessProbe: {tcpSocket: {port: rpc}}
         volumeMounts: [{name: config, mountPath: /usr/local/etc/haproxy, readOnly: true}]
       volumes: [{name: config, secret: {secretName: hub-provider}}]
+---
+# Whoever reaches the pod uses your key, so only its own namespace and Mainstay may.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: hub-provider, namespace: cosmos}
+spec:
+  podSelector: {matchLabels: {app: hub-provider}}
+  ingress:
+  - from:
+    - podSelector: {}
+    - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: mainstay-system}}

@@ -148,8 +148,10 @@ async fn discover_in_cluster(args: &Args, options: &Options) -> Result<Proposal,
     let progress = Progress::show("reading the workloads".into());
     let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
     let cluster = api_server::connect(None).await.map_err(failed)?;
+    // Without them, a proxy would open nodes that they close.
+    let required: &[_] = if args.proxy { &["NetworkPolicy"] } else { &[] };
     let inventory =
-        objects::read_inventory(&cluster, &args.namespace, args.all_namespaces).await.map_err(failed)?;
+        objects::read_inventory(&cluster, &args.namespace, args.all_namespaces, required).await.map_err(failed)?;
     let workloads = select(&inventory, args);
     if args.no_connect {
         return Ok(propose(&inventory, workloads.into_iter().map(examine_without_ports).collect(), options)?);

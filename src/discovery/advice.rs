@@ -5,7 +5,10 @@ use mainstay_core::{
     limitations::describe_protection,
     policy::Step,
 };
-use mainstay_resources::policy::{Protection, Role};
+use mainstay_resources::{
+    PROXY_OF,
+    policy::{Protection, Role},
+};
 use serde_json::Value;
 
 use super::{Inventory, Silence, examine::Component, items, membership::UNKNOWN_CHAIN, proposal::Network, text};
@@ -174,10 +177,6 @@ impl Situation<'_> {
 
     /// One that restricts the ingress of the pods, unless a rule admits every namespace or names Mainstay.
     fn find_closed_network_policy(&self) -> Option<&str> {
-        let restricts = |policy: &&Value| {
-            let kinds = items(&policy["spec"]["policyTypes"]);
-            kinds.is_empty() || kinds.iter().any(|kind| kind == "Ingress")
-        };
         let port = self.component.endpoint.as_ref()?.port.value.to_string();
         let declared = self
             .component
@@ -194,11 +193,13 @@ impl Situation<'_> {
                     || declared.is_some_and(|(_, number)| of["port"] == *number)
             };
             let (from, ports) = (items(&rule["from"]), items(&rule["ports"]));
-            (from.is_empty() || from.iter().any(is_anyone) || rule.to_string().contains("mainstay"))
+            (from.is_empty()
+                || from.iter().any(is_anyone)
+                || rule.to_string().replace(PROXY_OF, "").contains("mainstay"))
                 && (ports.is_empty() || ports.iter().any(is_ours))
         };
         let policies: Vec<_> =
-            self.inventory.list_selecting("NetworkPolicy", self.component.workload).filter(restricts).collect();
+            crate::proxy::ingress::list_closing(self.inventory, self.component.workload).collect();
         let is_admitted = policies.iter().any(|policy| items(&policy["spec"]["ingress"]).iter().any(admits));
         policies.first().filter(|_| !is_admitted).map(|policy| text(&policy["metadata"]["name"]))
     }

@@ -74,11 +74,13 @@ pub async fn list(
     Ok(objects)
 }
 
-/// Only pods are required. `needs_all`: whether it is an error that those of all namespaces cannot be listed.
+/// Only pods and the kinds in `required` have to be readable. `needs_all`: whether it is an error that the pods of all
+/// namespaces cannot be listed.
 pub async fn read_inventory(
     cluster: &Cluster,
     namespaces: &[String],
     needs_all: bool,
+    required: &[&str],
 ) -> Result<Inventory, kube::Error> {
     let (client, pods, mut namespaces) = (&cluster.client, ("Pod", "/api/v1", "pods"), namespaces.to_vec());
     let mut objects = match list(client, pods, &namespaces).await {
@@ -97,6 +99,7 @@ pub async fn read_inventory(
             Ok(listed) => objects.extend(listed),
             // Mainstay need not be installed yet.
             Err(error) if has_code(&error, 404) => {}
+            Err(error) if required.contains(&kind) => return Err(error),
             Err(error) => warn(&format!("{plural} were not read, so {consequence}: {}", reason(&error))),
         }
     }

@@ -18,7 +18,7 @@ pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
     let mut changes = ServiceChanges::default();
     for _ in 0..LOOKS {
         let inventory =
-            objects::read_inventory(&cluster, &args.namespace, args.all_namespaces).await.map_err(failed)?;
+            objects::read_inventory(&cluster, &args.namespace, args.all_namespaces, &[]).await.map_err(failed)?;
         changes = ServiceChanges::find(
             &inventory,
             select(&inventory, args).into_iter().map(examine_without_ports).collect(),

@@ -1,4 +1,4 @@
-//! A stock `HAProxy` (2.6) in front of a workload that is re-routed. It learns the pods in rotation from DNS, and so needs no
+//! A stock `HAProxy` in front of a workload that is re-routed. It learns the pods in rotation from DNS, and so needs no
 //! rights. Its configuration has only numbers and names that were checked or made here.
 
 use std::collections::BTreeSet;
@@ -12,7 +12,10 @@ use serde_json::{Value, json};
 
 use super::{Inventory, Workload, examine::Component, yaml::format_document};
 
-const IMAGE: &str = "haproxy:2.6";
+pub(crate) mod ingress;
+
+/// A release with long-term support. The configuration also runs on 2.6.
+const IMAGE: &str = "haproxy:3.4";
 /// The records of so many fit into one answer of DNS.
 const MOST_PODS: u64 = 50;
 /// The proxy listens from here on, because it may not bind a low port.
@@ -112,6 +115,7 @@ fn describe_pod(name: &str, labels: &Value, ports: &[Port]) -> Value {
 
 /// `name`: that of its Service, with room for a suffix.
 fn describe_proxy(
+    inventory: &Inventory,
     component: &Component<'_>,
     (name, policy): (&str, &str),
     selector: Option<&Value>,
@@ -119,7 +123,8 @@ fn describe_proxy(
     let (workload, ports) = (component.workload, list_ports(component));
     let namespace = &workload.namespace;
     let selector = selector.filter(|selector| selector["matchExpressions"].is_null());
-    let mut pods = selector.ok_or("no labels select only its pods: give them one")?["matchLabels"].clone();
+    let selector = selector.ok_or("no labels select only its pods: give them one")?;
+    let mut pods = selector["matchLabels"].clone();
     if ports.first().is_none_or(|port| port.name != "rpc") {
         return Err("its RPC port is not known: declare it in the container".into());
     }
@@ -141,7 +146,7 @@ fn describe_proxy(
     let template = json!({"metadata": {"labels": labels}, "spec": describe_pod(name, &labels, &ports)});
     let deployment = json!({"replicas": 2, "selector": {"matchLabels": labels}, "template": template});
     let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": labels}});
-    Ok(vec![
+    let mut objects = vec![
         (
             "Point your clients to this Service.",
             describe("v1", "Service", name, ("spec", json!({"selector": labels, "ports": of_proxy}))),
@@ -161,7 +166,20 @@ fn describe_proxy(
         ),
         ("", describe("apps/v1", "Deployment", name, ("spec", deployment))),
         ("", describe("policy/v1", "PodDisruptionBudget", name, ("spec", budget))),
-    ])
+    ];
+    if let Some(rules) = ingress::copy_rules(inventory, component, &ports) {
+        let admit = |name: &str, pods: &Value, rules: Value| {
+            let spec = json!({"podSelector": pods, "policyTypes": ["Ingress"], "ingress": rules});
+            let mut object = describe("networking.k8s.io/v1", "NetworkPolicy", name, ("spec", spec));
+            object["metadata"]["labels"] = labels.clone();
+            object
+        };
+        let proxy = json!({"matchLabels": labels});
+        objects.push(("The proxy admits only those whom its nodes admit.", admit(name, &proxy, rules.into())));
+        let rule = json!({"from": [{"podSelector": proxy}], "ports": list(|port| json!({"port": port.number}))});
+        objects.push(("The nodes admit the proxy.", admit(&headless, selector, json!([rule]))));
+    }
+    Ok(objects)
 }
 
 /// Applying the result must replace nothing but an earlier result.
@@ -193,7 +211,7 @@ impl Proxies {
                 !is_taken(inventory, namespace, name, policy) && names.insert((namespace, name.clone()))
             };
             let name = candidates.find(is_free).unwrap_or_default();
-            match describe_proxy(component, (&name, policy), selector.as_ref()) {
+            match describe_proxy(inventory, component, (&name, policy), selector.as_ref()) {
                 Err(why) => proxies.notes.push(format!("{namespace}/{workload} gets no proxy: {why}")),
                 Ok(objects) => {
                     let workload = component.workload;
@@ -202,7 +220,7 @@ impl Proxies {
                         || workload.has_readiness_gate();
                     if !takes_part {
                         proxies.notes.push(format!(
-                            "{namespace}/{name} has no pods until policy {policy} acts: apply that first, with mode: Enforce"
+                            "{namespace}/{name} has no pods until policy {policy} acts: check its guesses, apply it, and set its mode to Enforce first"
                         ));
                     }
                     proxies.objects.extend(objects);
