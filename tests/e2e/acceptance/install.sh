@@ -33,6 +33,9 @@ mainstay() {
 follow_readme() {
   local commands
   commands=$(awk '/^## / { install = $0 == "## Install" } /^```/ { inside = install && !inside; next } inside' README.md)
+  # README enforces one policy, and the healthy chain needs that for each.
+  local each="kubectl get nhp -A --no-headers | awk '{print \$2, \"-n\", \$1}' | xargs -rL1 kubectl patch nhp"
+  commands=${commands//kubectl patch nhp POLICY -n NAMESPACE/"$each"}
   (cd "$WORK" && eval "${commands//https:\/\/pager.example.org\/hook/http://$address:19093}")
 }
 

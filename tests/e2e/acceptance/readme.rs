@@ -66,6 +66,11 @@ impl Clients {
     }
 }
 
+/// The beginning of a command. README enforces one policy, and a scenario needs that for each.
+fn patch_each_policy(namespace: &str) -> String {
+    format!("kubectl -n {namespace} get nhp -o name | xargs -n1 kubectl -n {namespace} patch")
+}
+
 /// Other scenarios run beside this one, so `mainstay` sees only its namespace, and each of the `shared` chains gets a Network of
 /// this scenario's own. Returns what `discover` has printed.
 pub fn follow_readme(scenario: &Scenario, shared: &[&str]) -> String {
@@ -76,9 +81,11 @@ pub fn follow_readme(scenario: &Scenario, shared: &[&str]) -> String {
         .and_then(|block| block.split("```").next())
         .expect("commands");
     let (namespace, names) = (&scenario.namespace, shared.join("|"));
-    let rename = format!(r"sed -E '/chainId/!s/\b({names})\b/{namespace}-\1/g'");
+    // Two scenarios may find at the same time that such a chain has no Network yet.
+    let rename = format!(r"sed -E '/chainId/!s/\b({names})(-{namespace})?\b/{namespace}-\1/g'");
+    let commands = commands.replace("kubectl patch nhp POLICY -n NAMESPACE", &patch_each_policy(namespace));
     let commands = if shared.is_empty() {
-        commands.to_owned()
+        commands
     } else {
         commands.replacen("discover >", &format!("discover --include-existing | {rename} >"), 1)
     };

@@ -64,7 +64,9 @@ impl<'a> Nodes<'a> {
         wait_for("a block", || {
             runtime.block_on(software.read_head(&connect(false), probed)).filter(|head| *head > 3)
         });
-        type_command(&format!("{discover} | sed s/Observe/Enforce/ | kubectl apply -f -")).expect("policies");
+        type_command(&format!("{discover} | kubectl apply -f -")).expect("policies");
+        let enforce = json!({"spec": {"mode": "Enforce"}}).to_string();
+        scenario.kubectl(&["patch", "nhp", set, "--type=merge", "-p", &enforce]);
         let printed = type_command(&format!("{discover} --proxy -o json")).expect("a proxy");
         let mut objects: Vec<Value> =
             serde_json::from_value(serde_json::from_str::<Value>(&printed).expect("JSON")["items"].take())
