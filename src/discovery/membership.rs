@@ -78,8 +78,11 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
     use_defaults(components, false);
 
     let of_nodes = components.iter().filter(|of| of.guess.software.is_node());
-    let with_nodes: BTreeSet<_> =
-        of_nodes.filter_map(|of| Some((of.guess.software.family(), of.chains.as_ref()?.value.first()?))).collect();
+    let with_nodes: BTreeSet<_> = of_nodes
+        .filter_map(|of| {
+            Some((&of.workload.namespace, of.guess.software.family(), of.chains.as_ref()?.value.first()?))
+        })
+        .collect();
     // A signer has the chain of its node, also if that has no name.
     let name_giver = |at: usize| {
         let node = pairs.iter().find(|pair| pair.needed == at && pair.shares_chain).map(|pair| pair.user);
@@ -90,7 +93,10 @@ pub(crate) fn settle_chains(components: &mut [Component<'_>], pairs: &[Pair]) ->
         let (family, named) =
             (component.guess.software.family(), component.chains.as_ref().map_or(&[][..], |of| &of.value));
         // A relayer is judged best on a chain whose head is known.
-        let chain = named.iter().find(|chain| with_nodes.contains(&(family, *chain))).or(named.first());
+        let chain = named
+            .iter()
+            .find(|chain| with_nodes.contains(&(&component.workload.namespace, family, *chain)))
+            .or(named.first());
 
         (family, chain.cloned().unwrap_or_else(|| name_unknown_chain(name_giver(at))))
     };

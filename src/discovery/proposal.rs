@@ -1,4 +1,4 @@
-//! Names a Network for each chain and a policy for each component, beside those that exist.
+//! Names a Network for each chain in each namespace, and a policy for each component, beside those that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,8 +29,6 @@ use super::{
     yaml::Resource,
 };
 
-/// The limit of `allowedNamespaces`.
-const MOST_NAMESPACES: usize = 64;
 /// Names become the values of labels, and some get a suffix.
 const LONGEST_NAME: usize = 56;
 
@@ -40,17 +38,18 @@ pub struct Proposal {
     pub(crate) rows: Vec<Row>,
     /// Reasons, each with its workloads.
     pub(crate) left_out: Vec<(String, Vec<String>)>,
-    /// What concerns no single workload.
-    pub(crate) notes: Vec<String>,
     pub proxies: Proxies,
 }
+
+/// A chain in one namespace. Each gets a Network of its own, so that no team uses up the limits of another, or gets its alerts.
+type Place<'a> = (Chain, &'a str);
 
 #[derive(Debug)]
 pub(crate) struct Network<'a> {
     pub name: String,
     /// The object, if it exists already.
     pub existing: Option<&'a Value>,
-    /// The pods that report its head.
+    /// The pods of the namespace that report its head.
     pub nodes: u64,
     /// The places of its components.
     members: Vec<usize>,
@@ -94,7 +93,13 @@ pub fn propose(
         .map(|component| find_policy(inventory, component).filter(|_| !options.includes_existing))
         .collect();
     let chains = settle_chains(&mut components, &pairs);
-    let networks = name_networks(&components, &chains, existing("Network", ""), &watched);
+    let places: Vec<Place<'_>> = chains
+        .iter()
+        .zip(&components)
+        .map(|(chain, of)| (chain.clone(), of.workload.namespace.as_str()))
+        .collect();
+    let mut networks = group_networks(&components, &places, existing("Network", ""), &watched);
+    name_networks(&mut networks, inventory.list("Network", ""), options.includes_existing);
     let names =
         name_policies(&components, &watched, |namespace| list_names(existing("NodeHealthPolicy", namespace)));
     let select = |component: &Component<'_>| {
@@ -105,26 +110,16 @@ pub fn propose(
     let upstreams = relayer::choose_upstreams(&mut pairs, &components, &watched);
 
     let with_policies = (0..components.len()).filter(|at| selectors[*at].is_some() && watched[*at].is_none());
-    let stored = if options.includes_existing { inventory.list("Network", "") } else { &[] };
-    let used = list_namespaces(with_policies.map(|at| (&components[at], &chains[at])), &networks, stored);
-    let printed: Vec<_> = used.keys().filter(|chain| networks[*chain].existing.is_none()).collect();
-    let printed_names: Vec<_> = printed
-        .iter()
-        .map(|chain| (networks[**chain].name.as_str(), crate::described::strip_client(&chain.1)))
+    let used: BTreeSet<_> = with_policies
+        .flat_map(|at| list_joined(&components[at], &places[at], &networks).into_iter().chain([&places[at]]))
         .collect();
-    let mut references: BTreeMap<_, _> =
-        printed.into_iter().zip(assign_references(&options.references, &printed_names)?).collect();
     let proxies = Proxies::describe(inventory, &components, &names, &selectors);
-    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, notes: Vec::new(), proxies };
-    let mut objects = BTreeMap::new();
-    for (chain, namespaces) in &used {
-        let (network, own) = (&networks[*chain], references.remove(chain).unwrap_or_default());
-        objects.insert(*chain, proposal.add_network(chain, network, namespaces, (inventory, &components), own));
-    }
+    let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, proxies };
+    let objects = proposal.add_networks(&used, &networks, (inventory, &components), &options.references)?;
 
     let mut service_names = BTreeMap::new();
     for (at, component) in components.iter().enumerate() {
-        let (workload, network) = (component.workload, &networks[&chains[at]]);
+        let (workload, network) = (component.workload, &networks[&places[at]]);
         let situation = Situation {
             inventory,
             component,
@@ -140,18 +135,21 @@ pub fn propose(
         };
         let steps = relayer::list_steps(component, &standbys, upstreams.contains(&at));
         let mut policy = write_policy(component, &names[at], &network.name, selector.clone(), steps);
-        let joined = list_joined(component, &chains[at], &networks);
-        let served = [&chains[at]].into_iter().chain(joined.iter().copied());
-        let gaps =
-            relayer::write_source(&mut policy, component, served.map(|chain| (&*chain.1, &*networks[chain].name)));
+        let joined = list_joined(component, &places[at], &networks);
+        let served = [&places[at]].into_iter().chain(joined.iter().copied());
+        let gaps = relayer::write_source(
+            &mut policy,
+            component,
+            served.map(|place| (&*place.0.1, &*networks[place].name)),
+        );
         if !joined.is_empty() {
-            policy.set("joins", joined.iter().map(|chain| networks[*chain].name.as_str()).collect(), None);
+            policy.set("joins", joined.iter().map(|place| networks[*place].name.as_str()).collect(), None);
         }
         let own_pairs =
             &pairs[pairs.partition_point(|pair| pair.user < at)..pairs.partition_point(|pair| pair.user <= at)];
         write_needs(&mut policy, own_pairs, at, &components, &chains, &names);
         let observers = count_observers(network.members.iter().map(|at| &components[*at]), &workload.namespace);
-        let (object, counts) = (&objects[&chains[at]], (network.nodes, observers));
+        let (object, counts) = (&objects[network.name.as_str()], (network.nodes, observers));
         let protection =
             &mut predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
         fit_to_signer(protection, component, own_pairs.iter().map(|pair| &components[pair.needed]));
@@ -177,26 +175,6 @@ pub fn propose(
         }
     }
     Ok(proposal)
-}
-
-/// Of each chain, those of the components that use it. A Network that is printed again must not lock out the namespaces that
-/// were not looked at, so those of `stored` stay.
-fn list_namespaces<'a>(
-    components: impl Iterator<Item = (&'a Component<'a>, &'a Chain)>,
-    networks: &'a BTreeMap<Chain, Network<'_>>,
-    stored: &'a [Value],
-) -> BTreeMap<&'a Chain, BTreeSet<&'a str>> {
-    let mut used = BTreeMap::<&Chain, BTreeSet<&str>>::new();
-    for (component, own) in components {
-        for chain in list_joined(component, own, networks).into_iter().chain([own]) {
-            used.entry(chain).or_default().insert(&component.workload.namespace);
-        }
-    }
-    for (chain, namespaces) in &mut used {
-        let stored = stored.iter().filter(|stored| stored["metadata"]["name"] == networks[*chain].name);
-        namespaces.extend(stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text));
-    }
-    used
 }
 
 fn describe_unread_network(component: &Component<'_>, network: &Network<'_>, (_, id): &Chain) -> Option<String> {
@@ -242,39 +220,44 @@ fn name_policies(
     names
 }
 
-fn name_networks<'a>(
-    components: &[Component<'_>],
-    chains: &[Chain],
+fn allows(network: &Value, namespace: &str) -> bool {
+    items(&network["spec"]["allowedNamespaces"]).iter().any(|allowed| allowed == namespace)
+}
+
+fn is_of_chain(network: &Value, (family, id): &Chain) -> bool {
+    network["spec"]["family"] == json!(family) && crate::described::is_chain_of(&network["spec"], id)
+}
+
+/// Those that do not exist have no name yet.
+fn group_networks<'a, 'b>(
+    components: &[Component<'b>],
+    places: &[Place<'b>],
     existing: &'a [Value],
     watched: &[Option<&Value>],
-) -> BTreeMap<Chain, Network<'a>> {
-    let (mut networks, mut taken) = (BTreeMap::new(), list_names(existing));
-    let in_use: BTreeSet<_> = chains
+) -> BTreeMap<Place<'b>, Network<'a>> {
+    let mut networks = BTreeMap::new();
+    let in_use: BTreeSet<_> = places
         .iter()
         .zip(watched)
-        .filter_map(|(chain, policy)| Some((chain, text(&(*policy)?["spec"]["network"]))))
+        .filter_map(|(place, policy)| Some((place, text(&(*policy)?["spec"]["network"]))))
         .collect();
     // A relayer's own endpoint shows the head of a chain that has no node here.
     let of_relayers = components.iter().enumerate().flat_map(|(at, component)| {
         let served = component.relayer.iter().flat_map(|relayer| &relayer.chains);
-        served.map(move |chain| (at, (Family::CometBFT, chain.id.clone()), Some(chain)))
+        served.map(move |chain| (at, ((Family::CometBFT, chain.id.clone()), places[at].1), Some(chain)))
     });
-    for (at, chain, relayed) in
-        chains.iter().enumerate().map(|(at, chain)| (at, chain.clone(), None)).chain(of_relayers)
+    for (at, place, relayed) in
+        places.iter().enumerate().map(|(at, place)| (at, place.clone(), None)).chain(of_relayers)
     {
-        let (family, id) = &chain;
-        let network = networks.entry(chain.clone()).or_insert_with(|| {
-            let is_same = |network: &&Value| {
-                let (spec, name) = (&network["spec"], &network["metadata"]["name"]);
-                // A Network may give its chain by another name, such as the genesis hash.
-                spec["family"] == json!(family)
-                    && (crate::described::is_chain_of(spec, id) || in_use.contains(&(&chain, text(name))))
+        let network = networks.entry(place).or_insert_with_key(|place @ (chain, namespace)| {
+            // A Network may give its chain by another name, such as the genesis hash.
+            let is_used = |network: &&Value| {
+                network["spec"]["family"] == json!(chain.0)
+                    && in_use.contains(&(place, text(&network["metadata"]["name"])))
             };
-            let existing = existing.iter().find(is_same);
-            let wanted =
-                if id.starts_with(UNKNOWN_CHAIN) { id.clone() } else { chains::name_network(*family, id) };
-            let name = existing
-                .map_or_else(|| take_name(&wanted, &mut taken), |of| text(&of["metadata"]["name"]).to_owned());
+            let is_open = |network: &&Value| allows(network, namespace) && is_of_chain(network, chain);
+            let existing = existing.iter().find(is_used).or_else(|| existing.iter().find(is_open));
+            let name = existing.map_or_default(|of| text(&of["metadata"]["name"]).to_owned());
             Network { name, existing, nodes: 0, members: Vec::new(), of_relayer: None }
         });
         let component = &components[at];
@@ -303,6 +286,27 @@ fn name_networks<'a>(
     networks
 }
 
+/// A Network has the name of its chain, followed by its namespace if another namespace has that chain too. Applying it must
+/// replace no `stored` Network, except one of its own namespace that `is_printed_again`.
+fn name_networks(networks: &mut BTreeMap<Place<'_>, Network<'_>>, stored: &[Value], is_printed_again: bool) {
+    let (mut taken, mut namespaces) = (list_names(stored), BTreeMap::<Chain, usize>::new());
+    for (chain, _) in networks.keys() {
+        *namespaces.entry(chain.clone()).or_default() += 1;
+    }
+    for ((chain @ (family, id), namespace), network) in networks.iter_mut().filter(|(_, of)| of.existing.is_none())
+    {
+        let plain = if id.starts_with(UNKNOWN_CHAIN) { id.clone() } else { chains::name_network(*family, id) };
+        let [plain, qualified] = [&plain, &format!("{plain:.32}-{namespace}")].map(|name| shorten(name));
+        let mut own = stored.iter().filter(|of| is_printed_again && allows(of, namespace));
+        let again =
+            own.find_map(|of| [&plain, &qualified].into_iter().find(|name| of["metadata"]["name"] == **name));
+        let is_shared =
+            namespaces[chain] > 1 || stored.iter().any(|of| is_of_chain(of, chain) && !allows(of, namespace));
+        network.name =
+            again.cloned().unwrap_or_else(|| take_name(if is_shared { &qualified } else { &plain }, &mut taken));
+    }
+}
+
 impl Component<'_> {
     /// Whether it is a node for clients.
     pub fn serves_rpc(&self) -> bool {
@@ -327,9 +331,13 @@ fn list_names(objects: &[Value]) -> BTreeSet<String> {
     objects.iter().map(|object| text(&object["metadata"]["name"]).to_owned()).collect()
 }
 
+fn shorten(name: &str) -> String {
+    let name = Some(slug(&format!("{:.LONGEST_NAME$}", slug(name)))).filter(|name| !name.is_empty());
+    name.unwrap_or_else(|| "unnamed".into())
+}
+
 fn take_name(wanted: &str, taken: &mut BTreeSet<String>) -> String {
-    let wanted = Some(slug(&format!("{:.LONGEST_NAME$}", slug(wanted)))).filter(|name| !name.is_empty());
-    let wanted = wanted.unwrap_or_else(|| "unnamed".into());
+    let wanted = shorten(wanted);
     let mut name = wanted.clone();
     for number in 2.. {
         if taken.insert(name.clone()) {
@@ -341,45 +349,61 @@ fn take_name(wanted: &str, taken: &mut BTreeSet<String>) -> String {
 }
 
 /// Only chains with nodes or references: while the head of a joined network is unknown, the relayer is never restarted.
-fn list_joined<'a>(
+fn list_joined<'a, 'b>(
     component: &Component<'_>,
-    own: &Chain,
-    networks: &'a BTreeMap<Chain, Network<'_>>,
-) -> Vec<&'a Chain> {
+    own @ ((family, _), namespace): &Place<'b>,
+    networks: &'a BTreeMap<Place<'b>, Network<'_>>,
+) -> Vec<&'a Place<'b>> {
     let named =
         component.chains.iter().filter(|_| is_client_of_many(component.guess.software)).flat_map(|of| &of.value);
-    let known = named.filter_map(|id| networks.get_key_value(&(own.0, id.clone())));
+    let known = named.filter_map(|id| networks.get_key_value(&((*family, id.clone()), *namespace)));
     known
-        .filter(|(chain, network)| *chain != own && network.has_head())
-        .map(|(chain, _)| chain)
+        .filter(|(place, network)| *place != own && network.has_head())
+        .map(|(place, _)| place)
         .take(MOST_PARTNERS)
         .collect()
 }
 
 impl Proposal {
-    /// Returns the object, whether it is printed or exists.
-    fn add_network(
+    /// Returns the objects by name, whether they are printed or exist.
+    fn add_networks<'a>(
         &mut self,
-        (family, id): &Chain,
+        used: &BTreeSet<&Place<'a>>,
+        networks: &'a BTreeMap<Place<'a>, Network<'_>>,
+        (inventory, components): (&Inventory, &'a [Component<'a>]),
+        references: &[Reference],
+    ) -> Result<BTreeMap<&'a str, Value>, String> {
+        let (mut objects, mut printed) = (BTreeMap::new(), Vec::new());
+        for (place, network) in networks.iter().filter(|(place, _)| used.contains(place)) {
+            let is_new =
+                objects.insert(network.name.as_str(), network.existing.cloned().unwrap_or_default()).is_none();
+            printed.extend((is_new && network.existing.is_none()).then_some((place, network)));
+        }
+        let names: Vec<_> = printed
+            .iter()
+            .map(|(((_, id), _), of)| (of.name.as_str(), crate::described::strip_client(id)))
+            .collect();
+        for ((place, network), references) in printed.into_iter().zip(assign_references(references, &names)?) {
+            let others = networks.iter().filter(|(other, _)| other.0 == place.0 && other.1 != place.1);
+            let elsewhere = others.flat_map(|(_, other)| &other.members).map(|at| &components[*at]);
+            objects.insert(
+                &network.name,
+                self.add_network(place, network, elsewhere, (inventory, components), references),
+            );
+        }
+        Ok(objects)
+    }
+
+    /// Returns the object. `elsewhere`: the components of its chain in other namespaces.
+    fn add_network<'a>(
+        &mut self,
+        ((family, id), namespace): &Place<'_>,
         network: &Network<'_>,
-        namespaces: &BTreeSet<&str>,
-        (inventory, all): (&Inventory, &[Component<'_>]),
+        elsewhere: impl Iterator<Item = &'a Component<'a>>,
+        (inventory, all): (&Inventory, &'a [Component<'a>]),
         references: Vec<Value>,
     ) -> Value {
         let name = &network.name;
-        if let Some(existing) = network.existing {
-            let allowed = items(&existing["spec"]["allowedNamespaces"]);
-            // The advice for its members says the same; these only join it.
-            let own: BTreeSet<_> = network.members.iter().map(|at| all[*at].workload.namespace.as_str()).collect();
-            for namespace in
-                namespaces.difference(&own).filter(|namespace| allowed.iter().all(|known| known != *namespace))
-            {
-                self.notes.push(format!(
-                    "Network/{name} exists and is not printed: add {namespace} to its allowedNamespaces."
-                ));
-            }
-            return existing.clone();
-        }
         let members: Vec<_> = network.members.iter().map(|at| &all[*at]).collect();
         let answers = || members.iter().filter_map(|member| member.answer.as_ref());
         let mut resource = Resource::new("Network", json!({"name": name}));
@@ -414,13 +438,10 @@ impl Proposal {
             ),
             None => resource.remark("Mainstay measures the block time"),
         }
-        resource.set("allowedNamespaces", namespaces.iter().take(MOST_NAMESPACES).copied().collect(), None);
-        if namespaces.len() > MOST_NAMESPACES {
-            self.notes.push(format!(
-                "Network/{name} has nodes in {} namespaces, and can allow only {MOST_NAMESPACES}.",
-                namespaces.len()
-            ));
-        }
+        // A Network that is printed again must not lock out the namespaces that it has.
+        let stored = inventory.list("Network", "").iter().filter(|stored| stored["metadata"]["name"] == *name);
+        let allowed = stored.flat_map(|stored| items(&stored["spec"]["allowedNamespaces"])).map(text);
+        resource.set("allowedNamespaces", json!(allowed.chain([*namespace]).collect::<BTreeSet<_>>()), None);
         let on_hosts = members.iter().filter(|member| member.workload.uses_host_network());
         let on_hosts: BTreeSet<_> = on_hosts.map(|member| member.workload.namespace.as_str()).collect();
         if !on_hosts.is_empty() {
@@ -429,11 +450,13 @@ impl Proposal {
                 json!(on_hosts)
             ));
         }
-        if let Some(reference) = suggest_reference(inventory, &members).filter(|_| references.is_empty()) {
-            let why = "shows whether a validator of another namespace signs; its owner could get that validator restarted";
-            resource.remark(&format!("The reference {why}"));
-            resource.push("references", reference, None);
-        } else if let Some(reference) = network.of_relayer.clone().filter(|_| references.is_empty()) {
+        if let Some(reference) =
+            suggest_reference(inventory, &members, elsewhere).filter(|_| references.is_empty())
+        {
+            let why = "shows whether the validator signs, but the owner of that namespace could get it restarted";
+            resource.remark(&format!("references: [{reference}]  # {why}"));
+        }
+        if let Some(reference) = network.of_relayer.clone().filter(|_| references.is_empty()) {
             resource.push(
                 "references",
                 reference,

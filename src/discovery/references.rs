@@ -16,7 +16,7 @@ const SHORTEST_KEY: usize = 12;
 
 #[derive(Clone, Debug)]
 pub struct Reference {
-    /// The name or the chain id of its Network; `None` for the only one.
+    /// The name or the chain id of its Network; `None` for those of the only chain.
     network: Option<String>,
     host: String,
     url: String,
@@ -82,25 +82,26 @@ pub(crate) fn assign_references(
     }
     let mut assigned = vec![Vec::<Value>::new(); networks.len()];
     for Reference { network, host, url } in references {
-        let place = network.as_deref().map_or((networks.len() == 1).then_some(0), |wanted| {
-            networks
-                .iter()
-                .position(|(name, _)| *name == wanted)
-                .or_else(|| networks.iter().position(|(_, id)| *id == wanted))
-        });
-        let Some(own) = place.map(|place| &mut assigned[place]) else {
+        // A chain id means the Networks of that chain in all namespaces.
+        let wanted =
+            network.as_deref().or_else(|| networks.iter().all(|of| of.1 == networks[0].1).then(|| networks[0].1));
+        let is_named = network.is_some() && networks.iter().any(|(name, id)| Some(*name) == wanted && name != id);
+        let is_meant = |(name, id): &(&str, &str)| wanted == Some(if is_named { name } else { id });
+        if !networks.iter().any(is_meant) {
             let names: Vec<_> = networks.iter().map(|(name, _)| *name).collect();
             return Err(format!(
                 "--reference: write NETWORK=URL with one of the Networks that are printed, [{}]; edit one that exists with kubectl",
                 names.join(", ")
             ));
-        };
-        // Twice the same node would have two votes.
-        if own.iter().all(|known| known["url"] != *url) {
-            own.push(json!({"name": format!("{host:.56}-{}", own.len() + 1), "url": url}));
         }
-        if own.len() > MOST {
-            return Err(format!("--reference: a Network may have {MOST} references"));
+        for (own, _) in assigned.iter_mut().zip(networks).filter(|(_, network)| is_meant(network)) {
+            // Twice the same node would have two votes.
+            if own.iter().all(|known| known["url"] != *url) {
+                own.push(json!({"name": format!("{host:.56}-{}", own.len() + 1), "url": url}));
+            }
+            if own.len() > MOST {
+                return Err(format!("--reference: a Network may have {MOST} references"));
+            }
         }
     }
     Ok(assigned)
@@ -117,15 +118,19 @@ pub(crate) fn count_observers<'a>(members: impl Iterator<Item = &'a Component<'a
     observers.map(|member| member.workload.replicas).sum()
 }
 
-/// The Service of a full node, if a validator is alone in its namespace. Without commits, its hang shows only after minutes.
-pub(crate) fn suggest_reference<'a>(inventory: &Inventory, members: &[&'a Component<'a>]) -> Option<Value> {
+/// The Service of a full node of another namespace, if a validator is alone in its namespace. Without commits, its hang shows only after minutes.
+pub(crate) fn suggest_reference<'a>(
+    inventory: &Inventory,
+    members: &[&'a Component<'a>],
+    elsewhere: impl Iterator<Item = &'a Component<'a>>,
+) -> Option<Value> {
     let is_alone = |member: &&&Component<'_>| {
         member.role.value == Role::Validator
             && has_commits(member)
             && count_observers(members.iter().copied(), &member.workload.namespace) < 2
     };
     members.iter().find(is_alone)?;
-    let mut nodes = members.iter().filter(|member| member.role.value != Role::Validator && has_commits(member));
+    let mut nodes = elsewhere.filter(|member| member.role.value != Role::Validator && has_commits(member));
     nodes.find_map(|node| {
         let port = &node.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?.port.value;
         let declared = node.container.ports.iter().find(|declared| port.means(declared));

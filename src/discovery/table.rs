@@ -88,9 +88,6 @@ impl Proposal {
         if self.has_findings() && self.resources.is_empty() {
             table += "\nNothing is printed. --include-existing also prints the policies that exist.\n";
         }
-        for note in &self.notes {
-            let _ = write!(table, "\n{}\n", line(note));
-        }
         table
     }
 }

@@ -8,6 +8,7 @@ mod command;
 mod completeness;
 mod described;
 mod guesses;
+mod namespaces;
 mod proxy;
 mod relayers;
 mod rest;
