@@ -397,7 +397,7 @@ mod tests {
         let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
         let decisions =
             &DecisionContext::new(&snapshot, "a/b", NetworkLedgerSpec::default(), Hours::default(), own, now);
-        let nodes = fleet.count_nodes("net");
+        let nodes = fleet.count_nodes(&policy);
         let mut cluster = Cluster {
             needs: &[],
             granted: &[],

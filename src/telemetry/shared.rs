@@ -1,4 +1,4 @@
-//! Answers that serve all probes of a network, so that one asks for all.
+//! Answers that serve all probes of a network in one namespace, so that one asks for all.
 
 use std::{
     collections::BTreeMap,

@@ -154,8 +154,15 @@ const STATES: &[State] = &[
         ..NONE
     },
     State {
-        file: "chain/network.rs",
+        file: "chain/namespaces.rs",
         name: "Chain",
+        derived: "shown polled",
+        parts: "outside namespaces",
+        ..NONE
+    },
+    State {
+        file: "chain/network.rs",
+        name: "NamespaceChain",
         stored: "halt upgrades resumed_head had_stalled_node paused_at",
         derived: "id family block_time is_irregular final_after stalled_after reference_stale_after references own \
                   partners blocks left refreshed_at ballot witnesses head split fork next_fork unverified_head \

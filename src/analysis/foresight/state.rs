@@ -64,8 +64,7 @@ impl Foresight {
                 (TargetKey { policy: key.clone(), uid: target.pod.uid.clone() }, arrivals)
             })
             .collect();
-        let halted =
-            || fleet.network(&policy.network, now.mono).is_some_and(|network| network.stalled_since.is_some());
+        let halted = || fleet.network_of(policy, now.mono).is_some_and(|network| network.stalled_since.is_some());
         if is_due(Replicas::EVERY) && !halted() {
             learned.detect(&targets, &searched(policy), at);
         }

@@ -14,7 +14,7 @@ use super::{
     Who,
     tally::{Side, Tally},
 };
-use crate::signal::{AppState, Block, Hash, Reported, ShortHash};
+use crate::signal::{AppState, Block, Hash, Mono, Reported, ShortHash};
 
 /// Blocks kept per voter. With the one that is being added they fill a capacity of 16.
 const REMEMBERED: usize = 15;
@@ -65,6 +65,10 @@ pub(super) struct Blocks {
     app_hashes: Tally,
     /// The last different blocks that were reported. Most voters report the same, and share one copy.
     recent: VecDeque<Arc<Block>>,
+    /// How many references have to report a height before a voter can differ there.
+    awaited: usize,
+    /// When each height was first reported, and whether the wait for the references has run out.
+    waits: BTreeMap<u64, (Mono, bool)>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -189,10 +193,30 @@ impl Blocks {
         &self.asked
     }
 
+    /// A reference may lack a block, so the wait for each height ends after `at_most` (milliseconds).
+    pub fn await_references(&mut self, awaited: usize, at_most: u64, now: Mono) {
+        self.awaited = awaited;
+        self.waits.retain(|height, _| self.hashes.0.contains_key(height));
+        for height in self.hashes.0.keys() {
+            let (since, is_over) = self.waits.entry(*height).or_insert((now, false));
+            *is_over = now.since(*since) >= at_most;
+        }
+    }
+
+    /// Whether a comparison with the blocks at this height counts already.
+    fn is_settled(&self, height: u64, compared: &Comparison) -> bool {
+        !compared.differs()
+            || self.hashes.count_references(height) >= self.awaited
+            || self.waits.get(&height).is_some_and(|(_, is_over)| *is_over)
+    }
+
     /// Compares the newest comparable block of `who` with the others'.
     pub fn block(&self, who: &Who) -> Option<Comparison> {
         let known = self.known.get(who)?;
-        let compare = |block: &Arc<Block>| self.hashes.compare(block.height, block.hash, (who, Some(block.hash)));
+        let compare = |block: &Arc<Block>| {
+            let compared = self.hashes.compare(block.height, block.hash, (who, Some(block.hash)));
+            compared.filter(|compared| self.is_settled(block.height, compared))
+        };
         known.blocks.iter().rev().find_map(compare)
     }
 
@@ -212,6 +236,7 @@ impl Blocks {
         let compared = self
             .app_hashes
             .compare(next, state.hash, (who, own))
+            .filter(|compared| self.is_settled(next, compared))
             .or_else(|| self.compare_last_state(who, known))?;
         Some(compared.at(state.height))
     }
@@ -226,22 +251,6 @@ impl Blocks {
             }
         }
         states.compare(own.height, own.hash, (who, None))
-    }
-
-    /// Whether the block or the state of `who` differs from that of the references and of these policies, which include its own.
-    pub fn is_outvoted(&self, who: &Who, policies: &[&str]) -> bool {
-        let part = Self {
-            known: self.known.get(who).map(|known| (who.clone(), known.clone())).into_iter().collect(),
-            hashes: self.hashes.among(policies),
-            app_hashes: self.app_hashes.among(policies),
-            ..Self::default()
-        };
-        part.block(who).iter().chain(&part.state(who)).any(Comparison::differs)
-    }
-
-    /// Whether several voters have one block at some height, and several another.
-    pub fn has_two_camps(&self) -> bool {
-        self.hashes.0.values().any(|sides| sides.values().filter(|side| side.voters() > 1).count() > 1)
     }
 
     /// The newest height at which voters disagree; `None` once all sides agree on a later block.
@@ -270,6 +279,18 @@ impl Blocks {
         let decided = most >= 2 && most * 2 > all;
         Some(Split { height: *height, sides, decided, had_majority: decided, divides_own_nodes })
     }
+}
+
+/// Whether several voters have one block at some height, and several another. All of these have the same references.
+pub(super) fn has_two_camps<'a>(all: impl Iterator<Item = &'a Blocks>) -> bool {
+    let mut voters = BTreeMap::<u64, BTreeMap<Hash, (u32, u32)>>::new();
+    for (height, sides) in all.flat_map(|blocks| &blocks.hashes.0) {
+        for (hash, side) in sides {
+            let (references, own) = voters.entry(*height).or_default().entry(*hash).or_default();
+            (*references, *own) = (side.references.max(*references), *own + side.voters() - side.references);
+        }
+    }
+    voters.values().any(|sides| sides.values().filter(|(references, own)| references + own > 1).count() > 1)
 }
 
 #[cfg(test)]
@@ -392,6 +413,26 @@ mod tests {
             "two references and a node against one policy"
         );
         assert!(blocks.split(|_| String::new()).unwrap().decided);
+    }
+
+    #[test]
+    fn own_nodes_outvote_nobody_until_the_references_have_answered_or_had_their_time() {
+        let mut blocks = Blocks::default();
+        for (policy, target, hash) in [("sound", 0, 1), ("forked", 1, 2), ("forked", 2, 2)] {
+            blocks.take(&own(policy, target), &reported(&[(10, hash)]));
+        }
+        blocks.await_references(3, 30_000, Mono(0));
+        assert_eq!(blocks.block(&own("sound", 0)), None);
+
+        let mut unanswered = blocks.clone();
+        unanswered.await_references(3, 30_000, Mono(30_000));
+        assert!(unanswered.block(&own("sound", 0)).unwrap().differs());
+
+        for name in ["a", "b", "c"] {
+            blocks.take(&who(name), &reported(&[(10, 1)]));
+        }
+        assert_eq!(blocks.block(&own("sound", 0)), Some(Comparison::Same { height: 10 }));
+        assert!(blocks.block(&own("forked", 1)).unwrap().differs());
     }
 
     #[test]

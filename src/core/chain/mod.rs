@@ -1,6 +1,8 @@
 //! PURE. The state of the chain as a whole: the reference head according to a quorum, whether the chain has stalled, and
 //! when other probes on the network last succeeded.
 //!
+//! **Each namespace counts by itself.** Own nodes are those of one namespace; the references are the same for all.
+//!
 //! **The reference head** is the lower median of fresh, chain-verified votes: sorted from high to low, the one at index n/2.
 //! Each reference has one vote; own nodes have one vote per policy, the lower median of that policy's fresh targets without
 //! the subject. With three or more fresh references, own nodes do not vote: otherwise a fault of the whole fleet would look
@@ -20,6 +22,7 @@
 
 mod block_time;
 mod blocks;
+mod namespaces;
 mod network;
 mod old_head;
 mod peer_claim;
@@ -34,8 +37,8 @@ mod vote;
 
 pub use crate::signal::DOUBT_AFTER;
 pub use blocks::{Comparison, Split};
-pub use network::Chain;
-pub use network::Motion;
+pub use namespaces::Chain;
+pub use network::{Motion, NamespaceChain};
 pub use quorum::lower_median;
 pub use vote::Seen;
 
@@ -61,12 +64,18 @@ pub struct Voter {
     target: Arc<str>,
     /// Uid of the policy among whose nodes it votes.
     pub policy: Arc<str>,
+    namespace: Arc<str>,
 }
 
 impl Voter {
     pub fn new(policy: impl Into<Arc<str>>, target: &str) -> Self {
         let prefix = u64::from_be_bytes(std::array::from_fn(|at| target.as_bytes().get(at).copied().unwrap_or(0)));
-        Self { prefix, target: target.into(), policy: policy.into() }
+        Self { prefix, target: target.into(), policy: policy.into(), namespace: Arc::default() }
+    }
+
+    #[must_use]
+    pub fn in_namespace(self, namespace: Arc<str>) -> Self {
+        Self { namespace, ..self }
     }
 }
 

@@ -1,4 +1,4 @@
-//! One network: its votes, its head, and the view of it for each target.
+//! A network as one namespace sees it: its votes, its head, and the view of it for each target.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -34,7 +34,7 @@ const REFRESH_EVERY: u64 = 1_000;
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Chain {
+pub struct NamespaceChain {
     id: String,
     family: Family,
     block_time: u64,
@@ -103,7 +103,7 @@ fn longest_interval(plan: &NetworkPlan) -> u64 {
     plan.block_time.saturating_mul(2).clamp(5_000, 30_000)
 }
 
-impl Chain {
+impl NamespaceChain {
     pub fn new(plan: &NetworkPlan) -> Self {
         let mut chain = Self {
             id: plan.chain_id.clone(),
@@ -179,6 +179,15 @@ impl Chain {
             Who::Reference(name) => kept.contains(name),
             Who::Own(_) => true,
         });
+        self.await_references(self.refreshed_at);
+    }
+
+    /// Own nodes are polled more often than references, and must not outvote a node before those have been heard.
+    fn await_references(&mut self, now: Mono) {
+        let may_answer =
+            |(_, vote): &&(String, Vote)| vote.counted.is_some() || vote.reported == Err(Unknown::NotYet);
+        let awaited = self.references.values().filter(may_answer).count().min(ENOUGH_REFERENCES);
+        self.blocks.await_references(awaited, self.reference_stale_after, now);
     }
 
     /// Stores the result of polling a reference. References that are no longer in the plan are ignored.
@@ -209,9 +218,11 @@ impl Chain {
         }
     }
 
-    pub fn set_partners(&mut self, partners: BTreeMap<String, String>) {
-        self.left |= self.partners != partners;
-        self.partners = partners;
+    pub fn set_partners(&mut self, partners: &BTreeMap<String, String>) {
+        if self.partners != *partners {
+            self.left = true;
+            self.partners.clone_from(partners);
+        }
     }
 
     /// Removes all own nodes except these.
@@ -242,6 +253,7 @@ impl Chain {
         self.expel();
         self.outrank_old_votes(now);
         let regrouped = self.regroup(now);
+        self.await_references(now);
         let ballot = self.count();
         let highest = self.votes().filter_map(Vote::stepped).max();
         let look = Look { regrouped, patience: self.stalled_after, soon: self.soon(), now };
@@ -410,12 +422,21 @@ impl Chain {
         self.blocks.asked()
     }
 
-    pub(crate) fn is_outvoted(&self, subject: &Voter, policies: &[&str]) -> bool {
-        self.blocks.is_outvoted(&Who::Own(subject.clone()), policies)
+    pub(super) const fn blocks(&self) -> &Blocks {
+        &self.blocks
     }
 
-    pub(crate) fn has_two_camps(&self) -> bool {
-        self.blocks.has_two_camps()
+    pub(super) fn count_own(&self) -> usize {
+        self.own.len()
+    }
+
+    /// The status of a Network shows the namespace with the highest rank. A halt that references confirm holds for all. Any
+    /// other may be a fault of one namespace, whose policies page about it, so it ranks below a head that rises.
+    pub(super) fn rank_for_status(&self) -> impl Ord + use<> {
+        let is_halted = self.halt.is_some();
+        let is_confirmed = is_halted && self.has_current_reference();
+        let rises = !is_halted && self.head.is_some_and(|head| head.rise().is_some());
+        (!self.own.is_empty(), is_confirmed, rises, is_halted, self.head.is_some(), self.own.len())
     }
 
     /// The disagreement between voters, as of the last refresh.

@@ -16,7 +16,7 @@ pub(super) struct Tally(pub BTreeMap<u64, BTreeMap<Hash, Side>>);
 /// The voters that have one hash.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub(super) struct Side {
-    references: u32,
+    pub references: u32,
     /// Own nodes per policy, with the votes that they have together.
     own: BTreeMap<Arc<str>, (u32, u32)>,
 }
@@ -79,21 +79,15 @@ impl Tally {
         self.count(height);
     }
 
-    /// With the references, and only the nodes of these policies (uids).
-    pub fn among(&self, policies: &[&str]) -> Self {
-        let mut part = self.clone();
-        for side in part.0.values_mut().flat_map(BTreeMap::values_mut) {
-            side.own.retain(|policy, _| policies.contains(&&**policy));
-        }
-        part
+    pub fn count_references(&self, height: u64) -> usize {
+        self.0.get(&height).into_iter().flat_map(BTreeMap::values).map(|side| side.references as usize).sum()
     }
 
     /// Counts the votes of each policy at a height. They go to the hash that most of its nodes have; with enough references,
     /// own nodes do not vote.
     fn count(&mut self, height: u64) {
+        let excluded = self.count_references(height) >= ENOUGH_REFERENCES;
         let Some(sides) = self.0.get_mut(&height) else { return };
-        let references: u32 = sides.values().map(|side| side.references).sum();
-        let excluded = references as usize >= ENOUGH_REFERENCES;
         let mut all = BTreeMap::<Arc<str>, u32>::new();
         if sides.len() > 1 {
             for (policy, (nodes, _)) in sides.values().flat_map(|side| &side.own) {

@@ -367,3 +367,32 @@ fn reference_that_rises_through_blocks_of_hours_ago_has_no_vote() {
         assert_eq!(scene.0.references().any(|(_, head)| head.is_ok()), has_vote);
     }
 }
+
+#[test]
+fn heads_upgrades_and_pace_of_another_namespace_change_nothing_for_a_node() {
+    let voter = |namespace: &str, policy: &str| voter(policy, policy).in_namespace(namespace.into());
+    let upgrade = Some(Some(Upgrade { name: "v2".into(), height: 90_000, halts: true }));
+    let (nothing, claims) = (Reported::default(), Reported { upgrade, fork: 7, ..Reported::default() });
+    for references in [&[][..], &["a"]] {
+        let (mut alone, mut shared) = (Chain::new(&plan(references)), Chain::new(&plan(references)));
+        for at in (1..600).step_by(3) {
+            let (now, head) = (Mono(at * 1000), 100 + at.min(400) / 6);
+            for policy in ["x", "y", "z"] {
+                shared.own(&voter("dev", policy), &seen(Ok(5_000 + at), at, &claims));
+                shared.refresh(now);
+            }
+            let [alone, shared] = [&mut alone, &mut shared].map(|chain| {
+                chain.reference("a", &seen(Ok(head), at, &nothing));
+                chain.refresh(now);
+                for policy in ["p", "q"] {
+                    chain.own(&voter("prod", policy), &seen(Ok(head), at, &nothing));
+                    chain.refresh(now);
+                }
+                let own = chain.seen_from("prod");
+                (chain.view(&voter("prod", "p"), now), own.stalled_since(now), chain.settled_block_time())
+            });
+            assert_eq!(alone, shared, "{at}");
+        }
+        assert_eq!(shared.stalled_since(Mono(600_000)).is_some(), !references.is_empty(), "what the status shows");
+    }
+}

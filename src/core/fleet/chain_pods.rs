@@ -49,13 +49,14 @@ impl<'a> ChainPod<'a> {
 }
 
 impl Fleet {
-    /// The Networks with the family and the chain id of this one, each with its head.
+    /// The Networks with the family and the chain id of this one, each with its head as a namespace sees it.
     pub fn networks_of_chain<'a>(
         &'a self,
         chain: &'a NetworkPlan,
+        namespace: &'a str,
     ) -> impl Iterator<Item = (&'a NetworkPlan, Option<u64>)> {
         let same = self.networks.values().filter(|entry| is_same_chain(&entry.plan, chain));
-        same.map(|entry| (&*entry.plan, entry.chain.head().map(|head| head.height)))
+        same.map(|entry| (&*entry.plan, entry.chain.seen_from(namespace).head().map(|head| head.height)))
     }
 
     /// The pods of these Networks that have not ended: of one namespace, or of all.

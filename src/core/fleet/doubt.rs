@@ -56,6 +56,7 @@ impl Fleet {
 }
 
 fn is_close_to_upgrade(target: &TargetEntry, NetworkEntry { plan, chain, .. }: &NetworkEntry) -> bool {
+    let chain = chain.seen_from(&target.pod.namespace);
     let is_close = |height: u64| {
         let blocks = target.state.latest_values.peak(Signal::Head).and_then(|(head, _)| height.checked_sub(head));
         blocks.is_some_and(|blocks| blocks <= (BEFORE_UPGRADE / chain.block_time().max(1)).max(2))

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, slot_of};
+use super::{Fleet, KeyRequest, NetworkEntry, PolicyEntry, TargetEntry, slot_of};
 use crate::{
     chain::Motion,
     policy::Key,
@@ -19,6 +19,8 @@ pub(super) type VotingPowers = BTreeMap<String, u128>;
 #[derive(Debug)]
 pub(super) struct KnownHalt {
     pub since: Mono,
+    /// That of the pods.
+    pub namespace: String,
     pub halt: OwnHalt,
     confirmed_at: Mono,
 }
@@ -26,17 +28,21 @@ pub(super) struct KnownHalt {
 impl Fleet {
     /// A replica stays the cause while its pod is being replaced.
     pub(super) fn follow_own_halts(&mut self, now: Mono, touched: &mut super::Touched) {
-        let found: Vec<_> = self.networks.keys().map(|name| self.find_own_halt(name, now)).collect();
+        let find = |network: &NetworkEntry| {
+            let mut namespaces = network.plan.allowed_namespaces.iter();
+            namespaces.find_map(|namespace| self.find_own_halt(network, namespace, now))
+        };
+        let found: Vec<_> = self.networks.values().map(find).collect();
         for ((name, network), found) in self.networks.iter_mut().zip(found) {
             let before = network.own_halt.take();
             touched.networks.extend((before.is_some() != found.is_some()).then(|| name.clone()));
             let lasts = |known: &KnownHalt| {
+                let chain = network.chain.seen_from(&known.namespace);
                 now.since(known.confirmed_at) < PAUSE
-                    && (network.chain.motion(now.since(known.since), now) != Motion::Moves
-                        || network.chain.stalled_since(now).is_some())
+                    && (chain.motion(now.since(known.since), now) != Motion::Moves
+                        || chain.stalled_since(now).is_some())
             };
-            network.own_halt =
-                found.map(|(since, halt)| KnownHalt { since, halt, confirmed_at: now }).or(before.filter(lasts));
+            network.own_halt = found.or(before.filter(lasts));
         }
     }
 
@@ -59,10 +65,7 @@ impl Fleet {
     /// Takes over the last head of an earlier process, since when it had that, and whether it has reported a halt.
     pub fn resume_head(&mut self, network: &str, (height, since): (u64, Mono), is_halt: bool) {
         if let Some(network) = self.networks.get_mut(network) {
-            network.chain.resume_head(height, since);
-            if is_halt {
-                network.chain.resume_halt(height, since);
-            }
+            network.chain.resume_head((height, since), is_halt);
         }
     }
 
@@ -84,23 +87,23 @@ impl Fleet {
     }
 
     /// Since when the chain has stood because of own pods, and which these are. That is known sooner than another halt.
-    fn find_own_halt(&self, network: &str, now: Mono) -> Option<(Mono, OwnHalt)> {
-        let known = self.networks.get(network)?;
+    fn find_own_halt(&self, known: &NetworkEntry, namespace: &str, now: Mono) -> Option<KnownHalt> {
+        let chain = known.chain.seen_from(namespace);
         let has_say = |entry: &&PolicyEntry| {
-            entry.policy.network == network
+            entry.policy.network == known.plan.name
                 && (entry.policy.role == Role::Validator || crate::policy::reads_op_node(&entry.policy.sources))
         };
-        let entries = self.policies.values().filter(has_say);
+        let entries: Vec<_> = self.in_namespace(namespace).map(|(_, entry)| entry).filter(has_say).collect();
         let sequencers =
-            entries.clone().flat_map(|entry| entry.targets.values()).filter(|target| target.is_sequencer());
+            entries.iter().flat_map(|entry| entry.targets.values()).filter(|target| target.is_sequencer());
         let pause =
             sequencers.map(|target| target.state.work.sequencing.longest_pause(known.plan.block_time)).max();
-        let since = match known.chain.motion(pause.unwrap_or(slow_block(known.plan.block_time)), now) {
+        let since = match chain.motion(pause.unwrap_or(slow_block(known.plan.block_time)), now) {
             Motion::Stands { since } => since,
-            Motion::Moves | Motion::Unknown => known.chain.stalled_since(now)?,
+            Motion::Moves | Motion::Unknown => chain.stalled_since(now)?,
         };
 
-        let targets = entries.clone().flat_map(|entry| {
+        let targets = entries.iter().flat_map(|entry| {
             entry.targets.values().filter(move |target| self.halts_the_chain(entry, target, now))
         });
         // One that has failed during a halt is not its cause.
@@ -115,7 +118,8 @@ impl Fleet {
             let target = targets.iter().find_map(|target| entry.targets.get(&target.pod.uid))?;
             self.describe_failing_need(entry, target, now)
         });
-        Some((since, OwnHalt { pods: pods.into_iter().collect(), is_sequencer, is_stopped, failing_need }))
+        let halt = OwnHalt { pods: pods.into_iter().collect(), is_sequencer, is_stopped, failing_need };
+        Some(KnownHalt { since, namespace: namespace.into(), halt, confirmed_at: now })
     }
 }
 

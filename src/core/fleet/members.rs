@@ -91,12 +91,14 @@ impl Fleet {
             }
         }
         self.sync_targets(selected, now);
-        for (name, network) in &mut self.networks {
-            if is_whole || selected.iter().any(|of| of.policy.network == *name) {
-                let here = self.policies.values().filter(|entry| entry.policy.network == *name);
-                let voters = here.flat_map(|entry| entry.targets.values().map(|target| target.voter.clone()));
-                network.chain.retain(&voters.collect());
-            }
+        let changed: BTreeSet<_> = selected.iter().map(|of| &of.policy.network).collect();
+        let mut voters: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+        for entry in self.policies.values().filter(|entry| changed.contains(&entry.policy.network)) {
+            let own = entry.targets.values().map(|target| target.voter.clone());
+            voters.entry(&entry.policy.network).or_default().extend(own);
+        }
+        for (name, network) in self.networks.iter_mut().filter(|(name, _)| is_whole || changed.contains(name)) {
+            network.chain.retain(&voters.remove(name).unwrap_or_default());
         }
     }
 
@@ -123,6 +125,7 @@ impl Fleet {
             }
             former_releases.forget_old(now);
 
+            let namespace = Arc::from(key.namespace.as_str());
             // Its copies share the rules.
             let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
             for (pod, slot) in mine.iter().zip(slots) {
@@ -159,7 +162,7 @@ impl Fleet {
                         start: super::waits::StartTime::default(),
                         healthy_at: Mono(0),
                         disk_full_in: None,
-                        voter: Voter::new(Arc::clone(&votes_for), &pod.uid),
+                        voter: Voter::new(Arc::clone(&votes_for), &pod.uid).in_namespace(Arc::clone(&namespace)),
                         rivals: OtherPolicies::default(),
                         remembers: false,
                         is_shared: false,

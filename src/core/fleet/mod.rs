@@ -58,6 +58,7 @@ mod liveness;
 mod lost_duties;
 mod members;
 mod needs;
+mod networks;
 mod observers;
 mod peers;
 mod periods;

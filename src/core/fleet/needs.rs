@@ -176,7 +176,7 @@ impl Fleet {
             }
         }
         for (name, network) in &mut self.networks {
-            network.chain.set_partners(pairs.remove(name).unwrap_or_default());
+            network.chain.set_partners(&pairs.remove(name).unwrap_or_default());
         }
     }
 
@@ -213,7 +213,7 @@ impl Fleet {
         entry.targets.len() == 1
             && self.networks.get(&own.network).is_some_and(|network| network.plan.references.is_empty())
             && self.links(entry).iter().any(is_partner)
-            && self.nodes_of(&own.network).count() == 2
+            && self.nodes_beside(own).count() == 2
     }
 
     fn links<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Link<'a>> {

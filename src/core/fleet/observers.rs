@@ -81,6 +81,7 @@ impl Fleet {
     /// The highest head, and the nodes with theirs: own nodes before references, and validators last of the own.
     pub(super) fn observers<'a>(&'a self, entry: &'a PolicyEntry, now: Mono) -> (u64, Vec<(u64, Observer<'a>)>) {
         let Some(network) = self.networks.get(&entry.policy.network) else { return (0, Vec::new()) };
+        let chain = network.chain.seen_from(&entry.policy.id.namespace);
         let mut policies: Vec<_> = self.neighbours(entry).map(|(_, entry)| entry).collect();
         policies.sort_by_key(|entry| entry.policy.role == Role::Validator);
         let mut nodes = Vec::new();
@@ -95,8 +96,7 @@ impl Fleet {
                         && values.read(Signal::Syncing, now).whole() == Some(0)
                         && values.last_rise(Signal::Head).is_some_and(|at| now.since(at) <= crate::work::PAUSE)
                 };
-                !target.state.health().quarantined()
-                    && (network.chain.had_recent_block(&target.voter) || keeps_rising())
+                !target.state.health().quarantined() && (chain.had_recent_block(&target.voter) || keeps_rising())
             };
             for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
                 let head = target.state.latest_values.read(Signal::Head, now).whole();
@@ -104,15 +104,15 @@ impl Fleet {
             }
         }
         // A reference that claims a far higher head must not displace the own nodes.
-        let highest = nodes.iter().map(|(head, _)| *head).max().max(network.chain.head().map(|head| head.height));
+        let highest = nodes.iter().map(|(head, _)| *head).max().max(chain.head().map(|head| head.height));
         // Among two votes, that of a stalled validator holds the head.
         let stalled = entry
             .targets
             .values()
             .filter(|target| target.state.health().critical().any(|finding| finding.signal == Some(Signal::Head)));
-        let others = stalled.filter_map(|target| network.chain.view_without_blocks(&target.voter, now).reference);
+        let others = stalled.filter_map(|target| chain.view_without_blocks(&target.voter, now).reference);
         let highest = highest.max(others.map(|head| head.height).max());
-        for (name, head) in network.chain.references() {
+        for (name, head) in chain.references() {
             let reference = network.plan.references.iter().find(|reference| reference.name == name);
             let known = head.ok().zip(reference);
             nodes.extend(known.map(|(head, reference)| (head, Observer::Reference(&reference.url))));

@@ -1,6 +1,6 @@
 //! Which sequencer a rollup waits for, and when the restart of one would do harm.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Fleet, PolicyEntry, TargetEntry};
 use crate::{
@@ -30,6 +30,15 @@ impl Fleet {
         all.into_iter().map(|node| (node.pod.uid.as_str(), node)).collect()
     }
 
+    /// How many other pods are sequencers of its chain, in any namespace and under any Network. They only block steps.
+    fn count_other_sequencers(&self, entry: &PolicyEntry, target: &TargetEntry) -> usize {
+        let Some(own) = self.networks.get(&entry.policy.network) else { return 0 };
+        let networks = self.networks_of_chain(&own.plan, &target.pod.namespace);
+        let all: BTreeSet<_> =
+            networks.flat_map(|(network, _)| self.list_sequencers(&network.name).into_keys()).collect();
+        all.into_iter().filter(|uid| *uid != target.pod.uid).count()
+    }
+
     /// Whether it is the only sequencer, or the one that made the last blocks.
     pub(super) fn leads_the_rollup(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
         let active_at = |node: &TargetEntry| node.state.work.sequencing.active_at;
@@ -50,7 +59,7 @@ impl Fleet {
         let ready = others.values().filter(|other| other.pod.ready && !other.pod.terminating).count();
         (target.pod.details.setup.sequencer.hosts_conductor
             || (has_unread_flags(entry, target) && own.has_conductor))
-            .then_some((ordinals.fold(others.len(), usize::max) + 1, ready))
+            .then_some((ordinals.fold(self.count_other_sequencers(entry, target), usize::max) + 1, ready))
     }
 
     pub(super) fn find_sequencer_obstacle(
@@ -90,10 +99,42 @@ impl Fleet {
         match (starts_stopped, is_standby) {
             (true, true) => None,
             (true, _) => Some("the sequencer would start stopped: restart it yourself if need be, and call admin_startSequencer"),
-            (false, _) if !others.is_empty() => Some("it could start as a second active sequencer: make sure that no other is active, and restart it yourself"),
+            (false, _) if self.count_other_sequencers(entry, target) > 0 => Some("it could start as a second active sequencer: make sure that no other is active, and restart it yourself"),
 (false, _) => (may_be_stopped && !entry.policy.only_sequencer).then_some(
                 "the sequencer may have been stopped on purpose: call admin_startSequencer, or write onlySequencer: true if there is no other",
             ),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use mainstay_resources::Family;
+    use serde_json::json;
+
+    use super::*;
+    use crate::{
+        fleet::testing::{network, pod, policy},
+        policy::{Key, NetworkPlan},
+        signal::Server,
+    };
+
+    #[test]
+    fn sequencer_of_the_chain_under_another_network_blocks_a_restart() {
+        for (chain_id, is_blocked) in [("x", true), ("y", false)] {
+            let family = Family::EthereumExecution;
+            let (own, mut other) =
+                (policy("a", family, &json!({})), policy("b", family, &json!({"network": "far"})));
+            other.id.namespace = "other".into();
+            let far = NetworkPlan { chain_id: chain_id.into(), ..network("far", "EthereumExecution", &["other"]) };
+            let (mut fleet, key, now) = (Fleet::default(), Key::of(&own), Mono(1_000));
+            let pods = [pod("n", "a", "x"), pod("other", "b", "x")];
+            fleet.sync(vec![network("net", "EthereumExecution", &["n"]), far], vec![own, other], &pods, now, now);
+            for target in fleet.policies.values_mut().flat_map(|entry| entry.targets.values_mut()) {
+                target.state.work.sequencing.active_at = Some(1);
+            }
+            let obstacle = &fleet.snapshot(&key, now, Server(0)).unwrap().targets[0].facts.restart_obstacle;
+            assert_eq!(obstacle.as_ref().is_some_and(|why| why.contains("second active")), is_blocked);
         }
     }
 }

@@ -15,7 +15,7 @@ impl Fleet {
         let Some(network) = self.networks.get(network).filter(|network| network.plan.upgrades) else {
             return Vec::new();
         };
-        let (plan, chain) = (&network.plan, &network.chain);
+        let plan = &network.plan;
         let height_of = |upgrade: Scheduled| match upgrade.activation {
             Activation::Height(height) if upgrade.halts => Some((height, upgrade)),
             Activation::Height(_) | Activation::Time(_) => None,
@@ -27,6 +27,7 @@ impl Fleet {
                 declared.iter().filter(|(height, _)| head > *height).max_by_key(|(height, _)| height)?;
             let current = &entry.policy.node_container(pod)?.image;
             let image = plan.find_image(&upgrade.name, current)?;
+            let chain = network.chain.seen_from(&pod.namespace);
             let is_recent = chain.time_for(head - height) < NEXT_RELEASE_AFTER;
             let is_old = is_newer(image, current) || (is_recent && !plan.is_release_of(&upgrade.name, current));
             // No old release passes a plan, and Cosmovisor changes no image.

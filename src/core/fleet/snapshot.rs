@@ -10,22 +10,22 @@ use mainstay_resources::{Family, NodeRemediation, Phase};
 use super::{
     Fleet, NetworkEntry, PolicyEntry, TargetEntry,
     attesting::awaits_first_attestation,
-    chain_facts::{chain_facts, is_near, joined},
+    chain_facts::{chain_facts, joined},
     needs::Partners,
     seen::sync,
     slot_of,
     validators::has_stopped_answering_and_signing,
 };
 use crate::{
-    chain::{Chain, Split},
+    chain::Chain,
     health::HealthState,
     plan::steps::{Due, Situation, TriggerFacts, acted_at, standby},
     pod::PodView,
     policy::{Key, Policy},
     signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Wall},
     snapshot::{
-        CronJobFacts, GroupFacts, Live, NetworkSnapshot, NodeFacts, Pace, PeerView, PodFacts, PodPresent,
-        PolicySnapshot, Start, Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
+        CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot, Start,
+        Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
     },
     work::RoleWork,
 };
@@ -116,56 +116,6 @@ impl Fleet {
         let worked_at = snapshot.note_results(entry, journal, at);
         self.note_priority(entry, &mut snapshot, &worked_at, all, at);
         Some(snapshot)
-    }
-
-    pub fn network(&self, name: &str, now: Mono) -> Option<NetworkSnapshot> {
-        let entry = self.networks.get(name)?;
-        // At an upgrade, validators stop on purpose.
-        let is_planned = entry
-            .chain
-            .upgrade()
-            .is_some_and(|upgrade| is_near(upgrade, entry.chain.last_head().unwrap_or(0), entry));
-        let (stands_since, own_halt) =
-            entry.own_halt.as_ref().filter(|_| !is_planned).map(|known| (known.since, known.halt.clone())).unzip();
-        let stalled_since = entry.chain.stalled_since(now).or(stands_since);
-        let is_unconfirmed = stalled_since.is_some() && entry.chain.references().all(|(_, head)| head.is_err());
-        // Nodes may exit at an upgrade.
-        let (chain, head) = (&entry.chain, entry.chain.head().map(|head| head.height).or(entry.chain.last_head()));
-        let blocks = chain.upgrade().zip(head).map_or(0, |(upgrade, head)| upgrade.height.saturating_sub(head));
-        Some(NetworkSnapshot {
-            plan: Arc::clone(&entry.plan),
-            head: entry.chain.head(),
-            stalled_since,
-            is_pausing: chain.is_pausing(),
-            own_halt,
-            has_disputed_state: stalled_since.is_some()
-                && !is_planned
-                && self.nodes_of(name).any(|node| {
-                    node.state.latest_values.peak(Signal::Head).map(|(height, _)| height) >= head
-                        && node.state.health().firing().any(|finding| finding.signal == Some(Signal::AppHash))
-                }),
-            lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
-            upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),
-            until_upgrade: chain.time_for(blocks),
-            is_upgrade_unconfirmed: blocks > 1 && chain.is_upgrade_unconfirmed(now),
-            passed_upgrade: chain.passed_upgrade().cloned(),
-            next_fork: chain.next_fork(),
-            block_time: chain.block_time(),
-            settled_block_time: chain.settled_block_time(),
-            split: entry.chain.split().cloned().map(|split| self.name_pods(split)),
-            references: entry.chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
-        })
-    }
-
-    /// A chain knows its own nodes by uid, which a person cannot look up.
-    fn name_pods(&self, mut split: Split) -> Split {
-        for voter in split.sides.iter_mut().flat_map(|(_, voters)| voters) {
-            let mut policies = self.selecting.get(voter.as_str()).into_iter().flatten();
-            if let Some(target) = policies.find_map(|key| self.policies.get(key)?.targets.get(voter.as_str())) {
-                *voter = format!("{}/{}", target.pod.namespace, target.pod.name);
-            }
-        }
-        split
     }
 }
 
@@ -333,7 +283,10 @@ fn target_facts(
     let falls_behind = matches!(values.heads.trend(), Progress::Loses { .. });
     let syncing = syncing && !(policy.family == Family::Solana && (has_stopped || falls_behind));
     let head = || values.read(Signal::Head, now).whole();
-    let heavy = chain.heavy_heights().is_some_and(|heights| head().is_some_and(|head| heights.contains(&head)));
+    let heavy = chain
+        .seen_from(&policy.id.namespace)
+        .heavy_heights()
+        .is_some_and(|heights| head().is_some_and(|head| heights.contains(&head)));
     let pace = if heavy {
         Some(Pace::HeavyBlock)
     } else if let Some(pace) = entry

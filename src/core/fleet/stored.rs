@@ -53,10 +53,13 @@ impl Fleet {
             }
             entry.late_packet = history.late_packet.take();
             entry.resume(&history, status, now);
-            if let Some((network, height)) =
-                self.networks.get_mut(&entry.policy.network).zip(history.slow_block_after)
+            if let Some((network, height)) = self
+                .networks
+                .get_mut(&entry.policy.network)
+                .zip(history.slow_block_after)
+                .filter(|_| entry.policy.votes())
             {
-                network.chain.resume_slow_block(height.unsigned_abs());
+                network.chain.resume_in(&entry.policy.id.namespace).resume_slow_block(height.unsigned_abs());
             }
         }
         // Where signatures are judged, a stall may be one of signing, which says nothing about the chain.
@@ -65,7 +68,7 @@ impl Fleet {
             && (entry.policy.serves_clients() || (entry.policy.votes() && !judges_signatures))
             && let Some(network) = self.networks.get_mut(&entry.policy.network)
         {
-            network.chain.resume_stall_of_a_node();
+            network.chain.resume_in(&entry.policy.id.namespace).resume_stall_of_a_node();
         }
     }
 
@@ -112,7 +115,7 @@ impl Fleet {
             written_at: now.server.0,
             watched_since: times.store(entry.watched_since),
             replicas: replicas.take(MOST_REPLICAS).collect(),
-            slow_block_after: chain.paused_at().map(u64::cast_signed),
+            slow_block_after: chain.seen_from(&key.namespace).paused_at().map(u64::cast_signed),
             late_packet: entry.late_packet.clone(),
             ..PolicyHistory::default()
         })

@@ -30,9 +30,9 @@ impl Fleet {
         }
     }
 
-    /// How many pods report the head of a network, up to two: one has nothing to be compared with.
-    pub fn count_nodes(&self, network: &str) -> usize {
-        let mut pods = self.nodes_of(network).map(|target| &target.pod.uid);
+    /// How many pods report the head of a policy's network in its namespace, up to two: one has nothing to be compared with.
+    pub fn count_nodes(&self, policy: &Policy) -> usize {
+        let mut pods = self.nodes_beside(policy).map(|target| &target.pod.uid);
         pods.next().map_or(0, |first| 1 + usize::from(pods.any(|other| other != first)))
     }
 
@@ -51,6 +51,14 @@ impl Fleet {
         voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))
     }
 
+    /// Those in the namespace of a policy.
+    pub(super) fn nodes_beside<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = &'a TargetEntry> {
+        let here = self.in_namespace(&policy.id.namespace).map(|(_, entry)| entry);
+        let voting =
+            here.filter(|of| of.policy.network == policy.network && of.voting.is_some() && !of.only_follows);
+        voting.flat_map(|entry| entry.targets.values().map(AsRef::as_ref))
+    }
+
     /// The cause that the present state of a target shows; `None` while it is healthy.
     pub(crate) fn find_diagnosis(&self, policy: &Policy, target: &TargetSnapshot, now: Now) -> Option<Diagnosis> {
         let (key, health) = (Key::of(policy), &target.facts.health);
@@ -66,7 +74,7 @@ impl Fleet {
                 now.mono,
             ),
             lost_machine: None,
-            chain_halted: self.networks.get(&policy.network)?.chain.stalled_since(now.mono).is_some(),
+            chain_halted: self.chain_of(policy)?.stalled_since(now.mono).is_some(),
             shared_fault: None,
             difference: None,
             any_answered: self.any_answered(&key),
@@ -88,19 +96,21 @@ impl Fleet {
             Some((of.facts.uid.clone(), symptoms(target, &view, self.has_signed(&key, &target.pod), now)))
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
-        let chain_alert = self.network(&policy.network, now).and_then(|network| {
-            if network.upgrade.as_ref().is_some_and(|(_, is_near)| *is_near) {
+        // The alert of the Network stands for those of a namespace only if that sees the same.
+        let both = self.network(&policy.network, now).zip(self.network_of(policy, now));
+        let chain_alert = both.and_then(|(network, own)| {
+            if [&network, &own].iter().all(|of| of.upgrade.as_ref().is_some_and(|(_, is_near)| *is_near)) {
                 Some(Cause::UpgradeNeeded)
             } else if is_witnessed {
                 Some(Cause::ChainHalted)
-            } else if network.stalled_since.is_some() {
+            } else if network.stalled_since.and(own.stalled_since).is_some() {
                 Some(if network.own_halt.is_none() && network.lacks_peers {
                     Cause::Upstream
                 } else {
                     Cause::ChainHalted
                 })
             } else {
-                network.split.filter(|split| !split.had_majority).map(|_| Cause::WrongState)
+                own.split.filter(|split| !split.had_majority).map(|_| Cause::WrongState)
             }
         });
         Observations {

@@ -4,6 +4,7 @@ use mainstay_resources::policy::Role;
 
 use super::{Fleet, PolicyEntry, TargetEntry, slot_of, view};
 use crate::{
+    chain::Comparison,
     health::HealthState,
     plan::steps::{HealthyNode, PodDetails, TriggerFacts},
     pod::{ContainerView, PodView},
@@ -49,7 +50,7 @@ impl Fleet {
         let mut facts = TriggerFacts {
             granted: &self.granted,
             any_answered: self.any_answered(&Key::of(policy)),
-            network: changes_images.then(|| self.network(&policy.network, now.mono)).flatten(),
+            network: changes_images.then(|| self.network_of(policy, now.mono)).flatten(),
             voters: if steps.upgrade.is_some() { self.list_voters(entry) } else { Vec::new() },
             ..TriggerFacts::default()
         };
@@ -72,7 +73,8 @@ impl Fleet {
                 ..PodDetails::default()
             };
             if resyncs && (pod.diagnosis.is_some() || !described.facts.health.findings.is_empty()) {
-                pod.is_outvoted = self.is_outvoted_in_namespace(policy, target);
+                let view = view(&self.networks, policy, &target.voter, now.mono);
+                pod.is_outvoted = [view.block, view.state].iter().flatten().any(Comparison::differs);
                 pod.lag = self.find_lag_in_namespace(policy, target, now.mono);
             }
             if resyncs {
@@ -117,17 +119,10 @@ impl Fleet {
         }
     }
 
-    /// Whether the references and the nodes of its own namespace suffice to show that a target has wrong blocks or a wrong state.
-    fn is_outvoted_in_namespace(&self, policy: &Policy, target: &TargetEntry) -> bool {
-        let here: Vec<_> =
-            self.in_namespace(&policy.id.namespace).map(|(_, entry)| &*entry.policy.id.uid).collect();
-        self.networks.get(&policy.network).is_some_and(|network| network.chain.is_outvoted(&target.voter, &here))
-    }
-
     /// How far a target is behind the references and the healthy nodes of its own namespace (milliseconds).
     fn find_lag_in_namespace(&self, policy: &Policy, target: &TargetEntry, now: Mono) -> Option<u64> {
         let head = |target: &TargetEntry| target.state.latest_values.read(Signal::Head, now).whole();
-        let references = self.networks.get(&policy.network)?.chain.references().filter_map(|(_, head)| head.ok());
+        let references = self.chain_of(policy)?.references().filter_map(|(_, head)| head.ok());
         let highest = self.healthy_entries(policy).filter_map(|(_, node)| head(node)).chain(references).max()?;
 
         let own = head(target).or_else(|| Some(target.state.latest_values.peak(Signal::Head)?.0))?;

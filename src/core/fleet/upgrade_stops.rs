@@ -6,6 +6,7 @@ use mainstay_resources::Family;
 use super::{NetworkEntry, TargetEntry};
 use crate::{
     cause::NeededUpgrade,
+    chain::NamespaceChain,
     health::HealthState,
     policy::{
         Policy,
@@ -61,8 +62,12 @@ pub(super) struct StopSearch<'a> {
 }
 
 impl StopSearch<'_> {
+    pub fn chain(&self) -> &NamespaceChain {
+        self.network.chain.seen_from(&self.policy.id.namespace)
+    }
+
     pub fn find(&self) -> Option<UpgradeStop> {
-        let Self { policy, target, network: NetworkEntry { plan, chain, .. }, .. } = self;
+        let (Self { policy, target, network: NetworkEntry { plan, .. }, .. }, chain) = (self, self.chain());
         if target.state.health().kind == HealthState::Healthy && !self.is_halted() {
             return None;
         }
@@ -81,7 +86,7 @@ impl StopSearch<'_> {
             self.last_block()
                 .is_some_and(|(head, known)| head == height && known.until.since(known.since) >= HALTED_FOR)
         };
-        self.unexecuted_height().is_some() || self.network.chain.upgrade().is_some_and(|of| stands_at(of.height))
+        self.unexecuted_height().is_some() || self.chain().upgrade().is_some_and(|of| stands_at(of.height))
     }
 
     fn is_fresh(&self, at: Mono) -> bool {
@@ -109,11 +114,11 @@ impl StopSearch<'_> {
     }
 
     fn chain_head(&self) -> Option<u64> {
-        self.network.chain.view_without_blocks(&self.target.voter, self.now.mono).reference.map(|head| head.height)
+        self.chain().view_without_blocks(&self.target.voter, self.now.mono).reference.map(|head| head.height)
     }
 
     fn close_blocks(&self) -> u64 {
-        (CLOSE / self.network.chain.block_time()).max(2)
+        (CLOSE / self.chain().block_time()).max(2)
     }
 
     fn stop(&self, name: &str, height: Option<u64>, evidence: String, is_certain: bool) -> UpgradeStop {
@@ -148,7 +153,7 @@ impl StopSearch<'_> {
     /// For an upgrade whose release may run ahead, so that a switch cannot come too early.
     fn find_missed_fork(&self, upgrade: &Scheduled) -> Option<UpgradeStop> {
         let ((head, known), values) = (self.last_block()?, &self.target.state.latest_values);
-        let stands_for = STANDS_FOR.max(5 * self.network.chain.block_time());
+        let stands_for = STANDS_FOR.max(5 * self.chain().block_time());
         if self.now.mono.since(known.since) < stands_for || self.is_starting() {
             return None;
         }
@@ -175,7 +180,7 @@ impl StopSearch<'_> {
     /// Others can get any text into a log, so the line counts only if the node has halted or exited, and not before the
     /// chain's own plan is due.
     fn find_logged(&self) -> Option<UpgradeStop> {
-        let Self { policy, target, network, .. } = self;
+        let Self { policy, target, .. } = self;
         let logged = target.inspection.as_ref()?.logged.as_ref()?;
         let NeededUpgrade { name, height } = logged.needed_upgrade.as_ref()?;
         let is_confirmed = if logged.has_exited {
@@ -184,7 +189,7 @@ impl StopSearch<'_> {
             let head = self.last_block().map(|(head, _)| head);
             self.is_halted() && height.is_none_or(|height| head == Some(height))
         };
-        let planned = network.chain.upgrade().filter(|plan| plan.name == *name).map(|plan| plan.height);
+        let planned = self.chain().upgrade().filter(|plan| plan.name == *name).map(|plan| plan.height);
         let head = self.chain_head().max(self.last_block().map(|(head, _)| head));
         let is_early = planned.max(*height).zip(head).is_some_and(|(due, head)| head + self.close_blocks() < due);
         (is_confirmed && !is_early)

@@ -20,7 +20,13 @@ use crate::{
 
 impl Fleet {
     /// Takes over what the status of a network has from an earlier process: during a halt, no source may answer.
-    pub fn restore_upgrades(&mut self, network: &str, next: Option<Upgrade>, passed: Option<Upgrade>, now: Mono) {
+    pub fn restore_upgrades(
+        &mut self,
+        network: &str,
+        next: Option<&Upgrade>,
+        passed: Option<&Upgrade>,
+        now: Mono,
+    ) {
         if let Some(entry) = self.networks.get_mut(network) {
             entry.chain.restore_upgrades(next, passed, now);
         }
@@ -48,7 +54,7 @@ impl Fleet {
         UpgradeFacts {
             last_height: search.last_block().map(|(height, _)| height),
             silent_for: silence.filter(|of| !of.clearing).map_or(0, |of| now.mono.since(of.breach_since)),
-            unplanned_for: network.chain.is_upgrade_unplanned().then(|| now.mono.since(entry.since)),
+            unplanned_for: search.chain().is_upgrade_unplanned().then(|| now.mono.since(entry.since)),
             is_halted: search.is_halted(),
             unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
             better_image: super::releases::find_better_image(entry, target, journal, now),
@@ -63,11 +69,10 @@ impl Fleet {
     /// Follows the triggers. A node may report the cause some seconds before its switch is due.
     pub(super) fn note_switches(&self, snapshot: &mut PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
         let PolicySnapshot { policy, network, targets, .. } = snapshot;
-        let Some(entry) = self.networks.get(&policy.network).filter(|_| policy.escalation.upgrade.is_some())
-        else {
+        let Some(chain) = self.chain_of(policy).filter(|_| policy.escalation.upgrade.is_some()) else {
             return;
         };
-        let latest = entry.chain.upgrade().or(entry.chain.passed_upgrade()).map(|upgrade| &upgrade.name);
+        let latest = chain.upgrade().or(chain.passed_upgrade()).map(|upgrade| &upgrade.name);
         for target in targets.iter_mut().filter(|target| target.facts.health.kind != HealthState::Healthy) {
             let Some(current) = policy.node_container(&target.pod).map(|of| &of.image) else { continue };
             let name = target.upgrade.stop.as_ref().map(|stop| &stop.name).or(latest);

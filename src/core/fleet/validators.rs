@@ -119,7 +119,8 @@ impl Fleet {
         let block_time = self.block_time(policy);
         let is_wanted = policy.rules.iter().any(|rule| rule.signal == Signal::LastSignedAge)
             && self.networks.get(&policy.network).is_some_and(|network| {
-                network.chain.stalled_since(now).is_none() && (policy.counts_work() || !network.plan.is_irregular)
+                network.chain.seen_from(&key.namespace).stalled_since(now).is_none()
+                    && (policy.counts_work() || !network.plan.is_irregular)
             });
         let is_unchecked = |target: &&TargetEntry| {
             target.state.healthy_since().is_some()

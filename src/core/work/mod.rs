@@ -99,7 +99,10 @@ impl RoleWork {
         match (self, source) {
             (Self::Relayer(relayer), _) => return relayer.note_poll(poll, source, policy, networks),
             (Self::Oracle(oracle), SourceKind::Feed { .. }) => {
-                oracle.note_feed(poll, networks(&policy.network).map(|(_, chain)| chain));
+                oracle.note_feed(
+                    poll,
+                    networks(&policy.network).map(|(_, chain)| chain.seen_from(&policy.id.namespace)),
+                );
             }
             (Self::Oracle(oracle), _) => return Vec::from_iter(oracle.lags.measure(poll, policy, networks)),
             _ => {}

@@ -4,7 +4,7 @@ use mainstay_resources::{policy::Severity, reported::Cause};
 
 use super::{MissingWork, relay_lag::RelayLags};
 use crate::{
-    chain::Chain,
+    chain::NamespaceChain,
     policy::{Condition, Policy, SourceKind},
     signal::{LatestValues, Mono, Poll, Signal},
 };
@@ -20,9 +20,9 @@ pub struct OracleWork {
 
 impl OracleWork {
     /// The age of a feed counts to the newest block of a reference, so it stands still when all references do.
-    pub(super) fn note_feed(&mut self, poll: &Poll, chain: Option<&Chain>) {
+    pub(super) fn note_feed(&mut self, poll: &Poll, chain: Option<&NamespaceChain>) {
         self.has_outdated_feed = poll.value(Signal::FeedAge).is_some_and(Result::is_ok)
-            && chain.is_some_and(Chain::has_left_references_behind);
+            && chain.is_some_and(NamespaceChain::has_left_references_behind);
     }
 
     pub(super) fn find_missing_work(

@@ -59,6 +59,8 @@ impl RelayLags {
     pub fn measure(&mut self, poll: &Poll, policy: &Policy, networks: Networks<'_>) -> Option<Poll> {
         poll.reported.positions.first()?;
         let names = || std::iter::once(&policy.network).chain(&policy.joins);
+        let networks =
+            |name: &str| networks(name).map(|(plan, chain)| (plan, chain.seen_from(&policy.id.namespace)));
         let all = || names().filter_map(|name| networks(name));
         let lacks_head = policy.family == Family::CometBFT && all().any(|(_, chain)| chain.head().is_none());
         self.longest_pause =

@@ -34,7 +34,7 @@ pub fn list(ctx: &Context, chain: &NetworkPlan, namespace: &str, members: &[&Pod
         Some(ChainNode { base: watched_url(ctx, watched)?, head: watched.head(now), is_member })
     });
     let references = fleet
-        .networks_of_chain(chain)
+        .networks_of_chain(chain, namespace)
         .filter(|(network, _)| network.allowed_namespaces.iter().any(|allowed| allowed == namespace));
     let references = references.flat_map(|(network, head)| {
         let urls = network.references.iter().map(|reference| reference.url.trim_end_matches('/'));

@@ -62,8 +62,8 @@ struct Probes {
     port_searches: Running,
     queries: Queries,
     heights: Arc<ComparedHeights>,
-    /// By the name and the chain id of a network.
-    shared: BTreeMap<(String, String), Arc<SharedAnswers>>,
+    /// By the name and the chain id of a network, and by namespace: no pod answers for those of another.
+    shared: BTreeMap<[String; 3], Arc<SharedAnswers>>,
     /// Whether another replica leads.
     follows: Flag,
     out: mpsc::Sender<(Arc<ProbeKey>, Poll)>,
@@ -200,7 +200,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         for network in ctx.stores.networks.list() {
             let Some(status) = &network.status else { continue };
             let [next, last] = [&status.upgrade, &status.last_upgrade].map(|of| of.as_ref().map(read_upgrade));
-            fleet.restore_upgrades(&network.name_any(), next, last, now);
+            fleet.restore_upgrades(&network.name_any(), next.as_ref(), last.as_ref(), now);
             let halt = ConditionType::ChainStalled
                 .find_true(&status.conditions)
                 .filter(|halt| halt.observed_generation == network.metadata.generation);
@@ -286,8 +286,13 @@ fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
 
 impl Probes {
     fn follow(&mut self, wanted: BTreeMap<Key, Vec<Wanted>>, networks: &[NetworkPlan], stop: &CancellationToken) {
-        for NetworkPlan { name, chain_id, block_time, .. } in networks {
-            self.shared.entry((name.clone(), chain_id.clone())).or_default().set_block_time(*block_time);
+        for NetworkPlan { name, chain_id, block_time, allowed_namespaces, .. } in networks {
+            for namespace in allowed_namespaces {
+                self.shared
+                    .entry([name, chain_id, namespace].map(String::clone))
+                    .or_default()
+                    .set_block_time(*block_time);
+            }
         }
         let (runner, client) = (&self.runner, &self.client);
         let mut start = |probe: Wanted, running| {
@@ -302,8 +307,8 @@ impl Probes {
             };
             if let Some(source) = AnySource::at(target, &probe.source, client) {
                 let every = Duration::from_millis(probe.every);
-                let asks = self.heights.of(&network.name);
                 let share = probe.target.policy.namespace.clone();
+                let asks = self.heights.of(&format!("{share}/{}", network.name));
                 let repeats_failures = probe.repeats_failures;
                 let source = source.schedule(Demand {
                     urgent: probe.urgent,
@@ -313,7 +318,9 @@ impl Probes {
                     doubt: key.doubt.clone(),
                     follows: self.follows.clone(),
                     shared: Arc::clone(
-                        self.shared.entry((network.name.clone(), network.chain_id.clone())).or_default(),
+                        self.shared
+                            .entry([&network.name, &network.chain_id, &share].map(String::clone))
+                            .or_default(),
                     ),
                 });
                 let source = source.with_timeouts_of(&probe.source);
@@ -385,10 +392,17 @@ async fn tick(ctx: Arc<Context>, heights: Arc<ComparedHeights>, pulse: server::P
             }
             tokio::task::yield_now().await;
         }
-        let asks = ctx.fleet().asks();
-        heights.publish(asks);
+        heights.publish(list_asks(&ctx));
         pause(&ctx, begun, &stop).await;
     }
+}
+
+/// The heights for the references of each `NETWORK`, and for the pods of each `NAMESPACE/NETWORK`.
+fn list_asks(ctx: &Context) -> Vec<(String, Arc<[u64]>)> {
+    let fleet = ctx.fleet();
+    let of_pods = fleet.list_asks_of_namespaces();
+    let of_pods = of_pods.map(|(namespace, network, heights)| (format!("{namespace}/{network}"), heights.into()));
+    of_pods.chain(fleet.asks()).collect()
 }
 
 pub(super) fn wake(ctx: &Context, touched: Touched) {

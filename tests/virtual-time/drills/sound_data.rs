@@ -1,4 +1,5 @@
 //! `resync` and `move` need proof before they put data at risk, also in a process that has not seen the fault begin.
+//! What the pods of another namespace report is proof for no step.
 
 use mainstay_demo::drill::{Outcome, Report};
 
@@ -163,22 +164,65 @@ fn node_that_fails_with_a_new_template_keeps_its_data() {
 }
 
 #[test]
-fn pods_of_another_namespace_justify_no_resync() {
+fn pods_of_another_namespace_justify_no_step() {
     let step = "resync: {from: [{prepare: reset}], withoutSibling: true, causes: [WrongState, Stalled]}";
-    for (event, minutes) in [("forked, targets: [b]", 5), ("wrongState", 5), ("stalled", 16)] {
+    for (event, minutes) in [("forked, targets: [b]", 5), ("wrongState", 16), ("stalled", 16)] {
         let report = run(&format!(
             "expect: repair, for: {minutes}m, events: [{{fault: {event}}}],
              workloads: [{{name: a, policy: {{remediation: {{restart: {{}}, {step}, page: {{}}}}}}}},
                  {{name: b, namespace: other, pods: 3, policy: {{mode: Observe}}}}]"
         ));
         assert_untouched(&report);
-        let mut said =
-            report.timeline.iter().map(|entry| &entry.text).chain(report.pages.iter().map(|page| &page.text));
-        assert!(
-            !report.pages.is_empty() && said.any(|text| text.contains("own namespace do not show")),
+        assert_eq!(times_of(&report, "restarts a-0"), [0; 0], "{report:#?}");
+        assert_eq!(
+            report.pages.iter().any(|page| page.title.contains("a-0")),
+            !event.starts_with("forked"),
             "{report:#?}"
         );
     }
+}
+
+/// Two policies with two pods each, which have more votes than `prod`.
+fn describe_forks(namespace: &str) -> String {
+    let fields = format!("pods: 2, namespace: {namespace}, policy: {{mode: Observe}}");
+    format!("{{name: a, {fields}}}, {{name: b, {fields}}}")
+}
+
+#[test]
+fn forks_cost_no_pod_its_clients_from_another_namespace_or_before_the_references_answer() {
+    for (namespace, references) in [("dev", 0), ("dev", 1), ("dev", 3), ("prod", 3)] {
+        let report = run(&format!(
+            "network: {{references: {references}}}, expect: alert, for: 4m, events: [{{fault: forked, targets: [a, b]}}],
+             workloads: [{{name: prod, namespace: prod, pods: 2}}, {}]",
+            describe_forks(namespace)
+        ));
+        assert_eq!((report.reroutings, report.restarts), (0, 0), "{report:#?}");
+        assert!(report.pages.iter().all(|page| !page.title.contains("prod-")), "{report:#?}");
+    }
+}
+
+#[test]
+fn validator_is_restarted_as_soon_as_without_the_faults_of_another_namespace() {
+    let restart = |others: &str, event: &str| {
+        let report = run(&format!(
+            "expect: repair, for: 7m, events: [{{fault: hung, at: 3m, endedBy: [restart]}}, {event}],
+             workloads: [{{name: v, role: Validator}}, {{name: n, pods: 2}}, {others}]"
+        ));
+        *times_of(&report, "restarts v-0").first().unwrap_or_else(|| panic!("{report:#?}"))
+    };
+    let alone = restart("", "");
+    for fault in ["forked", "stalled"] {
+        let beside = restart(&describe_forks("dev"), &format!("{{fault: {fault}, targets: [a, b]}}"));
+        // The polls of each pod begin at another moment.
+        assert!(beside.abs_diff(alone) <= 10, "{fault}: {beside} s instead of {alone} s");
+    }
+}
+
+#[test]
+fn relayer_is_restarted_although_only_another_namespace_shows_that_the_chain_moves() {
+    let report = run("expect: repair, for: 8m, events: [{fault: closed, endedBy: [restart]}],
+         workloads: [{name: r, role: Relayer}, {name: n, namespace: nodes, pods: 2}]");
+    assert_eq!(report.outcome, Outcome::Repaired, "{report:#?}");
 }
 
 #[test]

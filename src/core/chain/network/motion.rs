@@ -1,6 +1,6 @@
 //! Whether the chain moves. A halt is a fact that only a higher block ends: no missing answer does, and no new process.
 
-use super::Chain;
+use super::NamespaceChain;
 use crate::signal::Mono;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,7 +10,7 @@ pub enum Motion {
     Unknown,
 }
 
-impl Chain {
+impl NamespaceChain {
     /// What the votes show of the last `span` milliseconds.
     pub fn motion(&self, span: u64, now: Mono) -> Motion {
         let span = if self.is_irregular { span.max(self.stalled_after) } else { span };
@@ -104,5 +104,13 @@ impl Chain {
         if self.whole.last.is_none() {
             self.halt.get_or_insert((height, since));
         }
+    }
+
+    pub(in crate::chain) const fn has_had_head(&self) -> bool {
+        self.whole.last.is_some()
+    }
+
+    pub(in crate::chain) fn forget_resumed_halt(&mut self) {
+        self.halt.take_if(|_| self.whole.last.is_none());
     }
 }

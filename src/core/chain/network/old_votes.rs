@@ -1,6 +1,6 @@
 //! Excludes the votes that say nothing about the present.
 
-use super::Chain;
+use super::NamespaceChain;
 use crate::chain::vote::Vote;
 use crate::{
     chain::{Comparison, Voter, Who, old_head::OldHead, quorum::ENOUGH_REFERENCES},
@@ -10,7 +10,7 @@ use crate::{
 /// Milliseconds.
 const HOURS_OLD: u64 = 3_600_000;
 
-impl Chain {
+impl NamespaceChain {
     pub(super) fn old_head(&self) -> OldHead {
         if self.is_irregular { OldHead::IRREGULAR } else { OldHead::new(self.block_time, self.slow_block()) }
     }

@@ -1,12 +1,12 @@
 //! What a chain has ahead, and how fast it gets there.
 
-use super::Chain;
+use super::NamespaceChain;
 use crate::{
     chain::{Voter, upgrade::count_plans, vote::Vote},
     signal::{Mono, Upgrade},
 };
 
-impl Chain {
+impl NamespaceChain {
     /// Follows the count of the heads.
     pub(super) fn follow_upgrades(&mut self, now: Mono) {
         let head = self.head.map(|head| head.height);

@@ -22,7 +22,7 @@ impl crate::fleet::Fleet {
     pub(in crate::fleet) fn signs_for_lone_node(&self, entry: &crate::fleet::PolicyEntry) -> bool {
         let network = &entry.policy.network;
         entry.policy.has_signers_without_source()
-            && self.count_nodes(network) == 1
+            && self.count_nodes(&entry.policy) == 1
             && self.networks.get(network).is_some_and(|known| known.plan.references.is_empty())
     }
 }

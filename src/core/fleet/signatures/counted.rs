@@ -80,6 +80,7 @@ impl Fleet {
         let entry = self.policies.get_mut(&key.policy)?;
         let (network, work) =
             (self.networks.get(&entry.policy.network)?, WorkMetrics::find(&entry.policy.sources)?);
+        let chain = network.chain.seen_from(&key.policy.namespace);
         // The next pod of a Deployment may run beside the last.
         let target = entry.targets.get(&key.uid).filter(|target| !target.pod.terminating)?;
         let (signatures, slot, block_time) =
@@ -104,7 +105,7 @@ impl Fleet {
             && are_all_here
             && entry.targets.values().map(|other| age(other)).min().flatten().is_some_and(|age| {
                 let pause = work.longest_pause(block_time).max(3 * block_time);
-                let risen_at = network.chain.head().map(|head| head.risen_at);
+                let risen_at = chain.head().map(|head| head.risen_at);
                 risen_at.is_some_and(|at| age > 2 * pause + now.since(at) && now.since(at) <= pause)
             });
 
@@ -122,7 +123,7 @@ impl Fleet {
         }
         let is_hindered =
             [Signal::BeaconNodes, Signal::SignerAnswers].into_iter().any(|signal| poll.whole(signal) == Some(0));
-        let (head, longest_block) = (network.chain.last_head(), LONGEST_BLOCK.max(2 * block_time));
+        let (head, longest_block) = (chain.last_head(), LONGEST_BLOCK.max(2 * block_time));
         counted.counters.note(
             &poll.reported.counters,
             work,
@@ -141,11 +142,8 @@ impl Fleet {
         record.doubt = is_absent.then_some(NO_COUNTER).or(is_quorum_idle.then_some(IDLE_QUORUM));
         record.last_signed_at = counted.counters.find_last_rise().unwrap_or_default();
         record.signed_at = counted.signs.then_some(record.last_signed_at);
-        signatures.newest = Some(NewestCommit {
-            height: network.chain.head().map_or(0, |head| head.height),
-            time: 0,
-            read_at: now,
-        });
+        signatures.newest =
+            Some(NewestCommit { height: chain.head().map_or(0, |head| head.height), time: 0, read_at: now });
         Some(())
     }
 }

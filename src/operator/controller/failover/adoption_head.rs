@@ -24,11 +24,7 @@ pub async fn fill_in(ctx: &Context, group: &FailoverGroup, seen: &Observation, m
 }
 
 async fn write_flag_ahead(ctx: &Context, group: &FailoverGroup, seen: &Observation, blocks: u64) -> String {
-    let polled = ctx
-        .fleet()
-        .network(&group.spec.network, ctx.clock.mono())
-        .and_then(|network| network.head)
-        .map(|head| head.height);
+    let polled = observe::find_polled_head(ctx, group);
     let head = observe::read_head(ctx, &seen.pods).await.map(|head| head.0).max(polled);
     head.map_or_else(
         || HEAD_PLACEHOLDER.into(),

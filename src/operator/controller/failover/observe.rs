@@ -78,6 +78,11 @@ struct PhaseFacts {
     activation: Activation,
 }
 
+/// The head of the group's network, according to the references and the nodes of its namespace.
+pub fn find_polled_head(ctx: &Context, group: &FailoverGroup) -> Option<u64> {
+    ctx.fleet().head_in(group.metadata.namespace.as_deref()?, &group.spec.network)
+}
+
 /// Completes what was read of a group. `memory` has been updated with it.
 pub async fn observe(
     of: &Controller,
@@ -178,8 +183,7 @@ async fn read_phase(
             facts.holder = holder_pod(group, record, holder, pod);
             if let HolderPod::Running { waiting } = &mut facts.holder {
                 memory.waits(now).clone_into(waiting);
-                let network = ctx.fleet().network(&group.spec.network, now);
-                facts.head = network.and_then(|network| network.head).map(|head| Height(head.height));
+                facts.head = find_polled_head(ctx, group).map(Height);
                 facts.external = external::activate(current(holder)).await?;
             } else if pod.is_none() {
                 facts.automatic = is_automatic(ctx, group).await?;

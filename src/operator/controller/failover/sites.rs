@@ -160,11 +160,7 @@ impl Site {
             cluster::read_stop(&ctx.clients.actuator, &ctx.installation.stop).await? != Stop::Go;
 
         facts.automatic = group.spec.automatic && !report.has_emergency_stop;
-        facts.head = ctx
-            .fleet()
-            .network(&group.spec.network, ctx.clock.mono())
-            .and_then(|network| network.head)
-            .map(|head| Height(head.height));
+        facts.head = observe::find_polled_head(ctx, group).map(Height);
         // A new order does not wait for nodes.
         if facts.head.is_none() && facts.orders.iter().all(|order| order.status.is_some()) {
             facts.head = observe::read_head(ctx, pods).await;

@@ -31,7 +31,7 @@ pub(super) async fn condition(
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
     let (has_answered, nodes, needs) = {
         let fleet = ctx.fleet();
-        (fleet.any_answered(&key), fleet.count_nodes(&policy.network), fleet.explain_needs(policy))
+        (fleet.any_answered(&key), fleet.count_nodes(policy), fleet.explain_needs(policy))
     };
     // Limits that pass with time are no limitation, so the ledger and the windows are left out.
     let (ledger, hours) = (NetworkLedgerSpec::default(), Hours::default());

@@ -46,7 +46,7 @@ fn check_fork(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), 
     }
 }
 
-/// Health counts the pods of every namespace, and the claims of peers. Neither may cost a team its data.
+/// Health also counts the claims of peers, and a finding outlasts its evidence. Neither may cost a node its data.
 fn check_namespace(
     situation: &Situation<'_>,
     step: &ResyncStep,
