@@ -124,9 +124,16 @@ impl Chain {
         has_changed
     }
 
-    /// A target's view of the others.
+    /// A target's view of the others. If it is all that answers in its namespace, the answer of any pod shows that Mainstay's own
+    /// network works. What that pod has said plays no part.
     pub fn view(&self, subject: &Voter, now: Mono) -> NetworkView {
-        self.seen_from(&subject.namespace).view(subject, now)
+        let view = self.seen_from(&subject.namespace).view(subject, now);
+        if view.witness_at.is_some() {
+            return view;
+        }
+        let others = self.namespaces.values().filter_map(|chain| chain.find_witness(subject));
+        let Some(witness) = others.max_by_key(|witness| witness.at.plus(witness.within)) else { return view };
+        NetworkView { witness_at: Some(witness.at), witness_within: witness.within, ..view }
     }
 
     /// The view for guards, without the comparisons of blocks.

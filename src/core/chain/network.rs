@@ -475,7 +475,7 @@ impl NamespaceChain {
         let partner = self.partners.get(&*subject.policy).map(String::as_str);
         let quorum = self.ballot.count_for(&subject.policy, its, partner);
         let record = node.and_then(|own| own.others.as_ref()).unwrap_or(&self.whole);
-        let witness = self.witnesses.iter().flatten().find(|witness| witness.who.as_ref() != Some(subject));
+        let witness = self.find_witness(subject);
         // Nodes that share an old head do not vouch for each other while another claims a recent block.
         let is_doubted = |quorum: &Quorum| {
             let old = self.old_head();
@@ -513,6 +513,10 @@ impl NamespaceChain {
             is_irregular: self.is_irregular,
             block_time: self.block_time,
         }
+    }
+
+    pub(super) fn find_witness(&self, subject: &Voter) -> Option<&Witness> {
+        self.witnesses.iter().flatten().find(|witness| witness.who.as_ref() != Some(subject))
     }
 
     /// A node whose newest block is no older than three block times cannot be far behind. A reference head that says

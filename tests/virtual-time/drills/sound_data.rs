@@ -1,5 +1,5 @@
 //! `resync` and `move` need proof before they put data at risk, also in a process that has not seen the fault begin.
-//! What the pods of another namespace report is proof for no step.
+//! What the pods of another namespace report makes no pod unhealthy.
 
 use mainstay_demo::drill::{Outcome, Report};
 
@@ -164,7 +164,7 @@ fn node_that_fails_with_a_new_template_keeps_its_data() {
 }
 
 #[test]
-fn pods_of_another_namespace_justify_no_step() {
+fn pods_of_another_namespace_justify_no_resync() {
     let step = "resync: {from: [{prepare: reset}], withoutSibling: true, causes: [WrongState, Stalled]}";
     for (event, minutes) in [("forked, targets: [b]", 5), ("wrongState", 16), ("stalled", 16)] {
         let report = run(&format!(
@@ -173,12 +173,17 @@ fn pods_of_another_namespace_justify_no_step() {
                  {{name: b, namespace: other, pods: 3, policy: {{mode: Observe}}}}]"
         ));
         assert_untouched(&report);
-        assert_eq!(times_of(&report, "restarts a-0"), [0; 0], "{report:#?}");
-        assert_eq!(
-            report.pages.iter().any(|page| page.title.contains("a-0")),
-            !event.starts_with("forked"),
-            "{report:#?}"
-        );
+        let mut said =
+            report.timeline.iter().map(|entry| &entry.text).chain(report.pages.iter().map(|page| &page.text));
+        if event.starts_with("forked") {
+            assert!(!said.any(|text| text.contains("a-0")), "{report:#?}");
+        } else {
+            // Its peers claim a higher head.
+            assert!(
+                !report.pages.is_empty() && said.any(|text| text.contains("own namespace do not show")),
+                "{report:#?}"
+            );
+        }
     }
 }
 
@@ -192,8 +197,8 @@ fn describe_forks(namespace: &str) -> String {
 fn forks_cost_no_pod_its_clients_from_another_namespace_or_before_the_references_answer() {
     for (namespace, references) in [("dev", 0), ("dev", 1), ("dev", 3), ("prod", 3)] {
         let report = run(&format!(
-            "network: {{references: {references}}}, expect: alert, for: 4m, events: [{{fault: forked, targets: [a, b]}}],
-             workloads: [{{name: prod, namespace: prod, pods: 2}}, {}]",
+            "network: {{references: {references}}}, expect: alert, causes: [WrongState], for: 4m,
+             events: [{{fault: forked, targets: [a, b]}}], workloads: [{{name: prod, namespace: prod, pods: 2}}, {}]",
             describe_forks(namespace)
         ));
         assert_eq!((report.reroutings, report.restarts), (0, 0), "{report:#?}");
@@ -208,7 +213,8 @@ fn validator_is_restarted_as_soon_as_without_the_faults_of_another_namespace() {
             "expect: repair, for: 7m, events: [{{fault: hung, at: 3m, endedBy: [restart]}}, {event}],
              workloads: [{{name: v, role: Validator}}, {{name: n, pods: 2}}, {others}]"
         ));
-        *times_of(&report, "restarts v-0").first().unwrap_or_else(|| panic!("{report:#?}"))
+        let time_of = |words| *times_of(&report, words).first().unwrap_or_else(|| panic!("{report:#?}"));
+        time_of("restarts v-0") - time_of("fault of v-0")
     };
     let alone = restart("", "");
     for fault in ["forked", "stalled"] {
