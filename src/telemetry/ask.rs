@@ -172,7 +172,7 @@ impl Session<'_> {
         match outcome(&body) {
             Err(unsupported @ AskError::Unusable(Unknown::Unsupported)) => Err(unsupported),
             _ if status == 404 || status == 405 => Err(AskError::unsupported()),
-            _ if status != 200 => Err(AskError::invalid(&format!("HTTP {status}: {}", beginning(&body)))),
+            _ if status != 200 => Err(AskError::of_status(status, &body)),
             reported => Ok((reported?, latency)),
         }
     }
@@ -190,6 +190,13 @@ impl AskError {
 
     pub fn invalid(why: &str) -> Self {
         Self::Unusable(Unknown::Invalid(excerpt(why.trim_end().as_bytes())))
+    }
+
+    /// An answer with an HTTP status of an error.
+    pub fn of_status(status: u16, body: &[u8]) -> Self {
+        let (body, status) = (body.trim_ascii(), format!("HTTP {status}"));
+        let colon: &[u8] = if body.is_empty() { b"" } else { b": " };
+        Self::Unusable(Unknown::Invalid(excerpt(&[status.as_bytes(), colon, body].concat())))
     }
 
     /// Whether this counts against the target.
@@ -219,7 +226,7 @@ fn document_of<T: DeserializeOwned>(answer: &Answer) -> Result<T, AskError> {
     match answer.status {
         200 => document(&answer.body),
         404 | 405 | 501 => Err(AskError::unsupported()),
-        status => Err(AskError::invalid(&format!("HTTP {status}: {}", beginning(&answer.body)))),
+        status => Err(AskError::of_status(status, &answer.body)),
     }
 }
 
@@ -317,8 +324,4 @@ pub(super) fn encoded(text: &str) -> String {
             other => format!("%{other:02X}"),
         })
         .collect()
-}
-
-fn beginning(body: &[u8]) -> String {
-    excerpt(body.trim_ascii())
 }

@@ -6,7 +6,10 @@
 
 use mainstay_core::{
     policy::CONSENSUS,
-    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
+    signal::{
+        Block, Hash, Identity, Signal, Value,
+        text::{excerpt, identifier},
+    },
 };
 use serde::Deserialize;
 
@@ -125,8 +128,8 @@ impl BeaconSpec {
         let Data { data: config } = session.get::<Data<Config>>("/eth/v1/config/spec").await?;
         let Data { data: genesis } = session.get::<Data<Genesis>>("/eth/v1/beacon/genesis").await?;
         let (slot_millis, slots_per_epoch) = config.lengths()?;
-        let [name, genesis_validators_root] =
-            [config.name, genesis.genesis_validators_root].map(|text| excerpt(text.as_bytes()));
+        let (name, genesis_validators_root) =
+            (chain.show(&config.name), identifier(&genesis.genesis_validators_root));
         chain.check(&[&name, &genesis_validators_root])?;
         Ok(Self {
             name,
@@ -224,7 +227,7 @@ impl Node for Consensus {
             let reached =
                 header.as_ref().ok().and_then(|header| number::whole(&header.data.signed["message"]["slot"]));
             head = reached.filter(|_| syncing.is_syncing).unwrap_or(head);
-            report.report(Signal::BlockHash, header, |header| Value::Text(excerpt(header.data.root.as_bytes())));
+            report.report(Signal::BlockHash, header, |header| Value::Text(identifier(&header.data.root)));
         }
         report.set_head(head);
         report.set(Signal::Syncing, flag(syncing.is_unverified()));

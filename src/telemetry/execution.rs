@@ -9,7 +9,10 @@ use std::time::Duration;
 
 use mainstay_core::{
     policy::{EXECUTION, SYNC_PROGRESS},
-    signal::{Block, Hash, Identity, Signal, Unknown, Value, text::excerpt},
+    signal::{
+        Block, Hash, Identity, Signal, Unknown, Value,
+        text::{excerpt, identifier},
+    },
 };
 use mainstay_net::Clock;
 use serde::Deserialize;
@@ -109,7 +112,7 @@ impl Execution {
             }
         };
         report.set_head(head.number.0);
-        report.put(Signal::BlockHash, Ok(Value::Text(excerpt(head.hash.as_bytes()))));
+        report.put(Signal::BlockHash, Ok(Value::Text(identifier(&head.hash))));
         report.put(Signal::BlockTimeSkew, skew(head.timestamp.0, clock));
         if let Some(share) = head.gas_limit.and_then(|limit| share(head.gas_used.0, limit.0)) {
             report.set(Signal::GasUtilisation, share);

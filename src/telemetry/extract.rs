@@ -7,7 +7,7 @@ use mainstay_core::{
     signal::{
         Mono, Position, Reported, Signal, Unit, Unknown, Value, Wall, float,
         metrics::{Exclusions, How, MOST_WALLETS, OF_THE_MACHINE, Own, known, name_wallet, strip_prefixes},
-        text::excerpt,
+        text::{excerpt, identifier},
     },
 };
 use mainstay_resources::policy::{Combine, Exporter};
@@ -332,7 +332,7 @@ impl Found {
         let read = |labels: &[&str]| labels.iter().find_map(|label| series.labels.get(label));
         let named = |label: &str| read(&[label]).map_or(0, |name| hash(&name));
         if matches!(extract.reads, Some(Exporter::Hermes | Exporter::Rly | Exporter::Hyperlane)) {
-            self.paths.push(PATH_LABELS.map(|labels| Some(excerpt(read(labels)?.as_bytes()))));
+            self.paths.push(PATH_LABELS.map(|labels| Some(identifier(&read(labels)?))));
         }
         if let Some(own) = want.own {
             self.about.push(named(own.label));

@@ -12,7 +12,7 @@ use crate::{
 };
 
 use crate::{Expected, Source, requests::Requests};
-use mainstay_core::signal::Signal;
+use mainstay_core::signal::{Signal, text::identifier};
 
 const LONGEST_PAGE: usize = 16 << 20;
 /// The headers of `CometBFT` from which the block time is measured.
@@ -44,6 +44,7 @@ pub struct Identity {
 pub fn is_chain_id(text: &str) -> bool {
     (1..=LONGEST_CHAIN_ID).contains(&text.len())
         && text.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ')
+        && identifier(text) == text
 }
 
 impl Identity {

@@ -143,7 +143,7 @@ impl OnChain {
             Family::CometBFT => rest_chain(session).await?,
             Family::EthereumConsensus | Family::Substrate | Family::Other => return Err(AskError::unsupported()),
         };
-        self.chain.check(&[&mainstay_core::signal::text::excerpt(chain.as_bytes())])
+        self.chain.check(&[&self.chain.show_hash(&chain)])
     }
 
     async fn balance(&self, session: &Session<'_>, address: &str, denom: &str) -> Result<u128, AskError> {

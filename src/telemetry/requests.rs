@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{
     policy::{self, Request, fill_in_height},
-    signal::{Block, Hash, Identity, Mono, Poll, Signal, Unknown, Value, text::excerpt},
+    signal::{Block, Hash, Identity, Mono, Poll, Signal, Unknown, Value, text::identifier},
 };
 use mainstay_net::Clock;
 use serde_json::{Value as Json, json};
@@ -111,18 +111,15 @@ impl Requests {
                 Ok((found, answer.latency))
             }
             (401, _) => Err(AskError::invalid("HTTP 401: it needs a credential, or another one")),
-            (status, _) => Err(AskError::invalid(
-                format!("HTTP {status}: {}", excerpt(answer.body.trim_ascii())).trim_end_matches([':', ' ']),
-            )),
+            (status, _) => Err(AskError::of_status(status, &answer.body)),
         }
     }
 
     fn verify_chain(&mut self, request: &Request, answer: &Json) -> Result<(), AskError> {
         let Some(pointer) = &request.chain_id else { return Ok(()) };
         let chain = answer.pointer(pointer).and_then(text);
-        let chain = excerpt(
-            chain.ok_or_else(|| AskError::invalid(&format!("{pointer}: no chain id in the document")))?.as_bytes(),
-        );
+        let chain = chain.ok_or_else(|| AskError::invalid(&format!("{pointer}: no chain id in the document")))?;
+        let chain = self.chain.show_hash(&chain);
         let decimal = number::hex(&chain).map_or_else(|| chain.clone(), |id| id.to_string());
         self.chain.check(&[&chain, &decimal])?;
         self.identity = Some(Identity { chain, version: String::new() });
@@ -200,7 +197,7 @@ impl Requests {
             let found = answer.and_then(find).map_err(|error| error.unknown());
             let hash = found.as_deref().ok().and_then(parse_hash).filter(|_| asks.contains(&height));
             blocks.extend(hash.map(|hash| Block { height, hash, app_hash: None }));
-            self.last_hash = found.map(|hash| Value::Text(excerpt(hash.as_bytes())));
+            self.last_hash = found.map(|hash| Value::Text(identifier(&hash)));
         }
         blocks
     }

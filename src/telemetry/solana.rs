@@ -92,7 +92,7 @@ impl Solana {
         if let Some(genesis) = &self.verified {
             return Ok(genesis.clone());
         }
-        let genesis = excerpt(session.call::<String>("getGenesisHash", json!([])).await?.as_bytes());
+        let genesis = self.chain.show_hash(&session.call::<String>("getGenesisHash", json!([])).await?);
         self.chain.check(&[&genesis])?;
         self.verified = Some(genesis.clone());
         Ok(genesis)

@@ -4,7 +4,10 @@ use std::{future::Future, net::IpAddr};
 
 use mainstay_core::{
     policy::Reference,
-    signal::{Mono, Poll, Signal, Unknown},
+    signal::{
+        Mono, Poll, Signal, Unknown,
+        text::{excerpt, identifier},
+    },
 };
 use mainstay_net::Clock;
 use mainstay_resources::Family;
@@ -120,6 +123,16 @@ impl Expected {
     /// Whether a label names this chain. Substrate writes `polkadot` in labels and `Polkadot` elsewhere.
     pub(super) fn is_named(&self, label: &str) -> bool {
         self.0.as_ref().is_some_and(|chain| chain.eq_ignore_ascii_case(label))
+    }
+
+    /// The name that a node reports for its chain, as it may be shown. The expected one is no secret, however it looks.
+    pub(super) fn show(&self, name: &str) -> String {
+        if self.is_named(name) { name.to_owned() } else { excerpt(name.as_bytes()) }
+    }
+
+    /// The same for a chain that may be known by a hash.
+    pub(super) fn show_hash(&self, name: &str) -> String {
+        if self.is_named(name) { name.to_owned() } else { identifier(name) }
     }
 
     /// Checks the names that a node reports for its chain. The first is shown in the error.

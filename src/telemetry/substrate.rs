@@ -5,7 +5,10 @@
 
 use mainstay_core::{
     policy::SUBSTRATE,
-    signal::{Block, Hash, Identity, Signal, Value, text::excerpt},
+    signal::{
+        Block, Hash, Identity, Signal, Value,
+        text::{excerpt, identifier},
+    },
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -76,8 +79,8 @@ impl Substrate {
         }
         let name = session.call::<String>("system_chain", json!([])).await?;
         let genesis = session.call::<Option<String>>("chain_getBlockHash", json!([0])).await?.unwrap_or_default();
-        let name = excerpt(name.as_bytes());
-        self.chain.check(&[&name, &excerpt(genesis.as_bytes())])?;
+        let name = self.chain.show(&name);
+        self.chain.check(&[&name, &genesis])?;
         self.verified = Some(name.clone());
         Ok(name)
     }
@@ -97,8 +100,7 @@ impl Substrate {
     async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], head: u64, report: &mut Report<'_>) {
         if report.asks(&HASH) {
             let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
-            report
-                .report(Signal::BlockHash, hash, |hash| Value::Text(excerpt(hash.unwrap_or_default().as_bytes())));
+            report.report(Signal::BlockHash, hash, |hash| Value::Text(identifier(&hash.unwrap_or_default())));
         }
         if self.peer_heads.is_due(head, report.clock.mono()) {
             let state = session.call::<SyncState>("system_syncState", json!([])).await;

@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_core::{
     policy::{self, LabelValue, MetricQuery, Term, WorkMetrics},
-    signal::{CounterReading, Mono, Poll, QuorumReport, Signal, Unit, Unknown, float, text::excerpt},
+    signal::{CounterReading, Mono, Poll, QuorumReport, Signal, Unit, Unknown, float, text::unmasked_excerpt},
 };
 use mainstay_net::{Client, Clock};
 
@@ -191,7 +191,8 @@ fn has_labels(term: &Term, series: &Series<'_>) -> bool {
 
 impl Sink for Page<'_> {
     fn series(&mut self, series: &Series<'_>) {
-        let (name, label) = (series.name(), |label: &str| Some(excerpt(series.labels.get(label)?.as_bytes())));
+        let (name, label) =
+            (series.name(), |label: &str| Some(unmasked_excerpt(series.labels.get(label)?.as_bytes())));
         for result in &mut self.results {
             for term in result.query.0.iter().filter(|term| term.metric == name && has_labels(term, series)) {
                 let value = term

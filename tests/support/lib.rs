@@ -11,6 +11,7 @@ pub mod operator;
 pub mod own_process;
 pub mod ports;
 pub mod requests;
+pub mod secrets;
 pub mod signing_records;
 pub mod wait;
 

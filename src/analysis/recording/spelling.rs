@@ -2,7 +2,7 @@
 //!
 //! What can be read in two ways, such as `1/2/2026` or `1,500`, is refused unless another row shows how it is meant.
 
-use mainstay_core::signal::{Signal, Unit, Value, float, text::excerpt};
+use mainstay_core::signal::{Signal, Unit, Value, float, text::unmasked_excerpt};
 
 /// How `1/2/2026` is meant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -30,7 +30,7 @@ pub fn instant(text: &str, order: DayOrder) -> Result<i64, String> {
     if let Ok(time) = text.parse::<jiff::Timestamp>() {
         return Ok(time.as_millisecond());
     }
-    let cited = excerpt(text.as_bytes());
+    let cited = unmasked_excerpt(text.as_bytes());
     if let Ok(number) = text.parse::<f64>() {
         if text.contains(['e', 'E']) {
             return Err(format!("{cited} has lost its last digits: save times as 2026-01-31 10:00:00"));
@@ -124,7 +124,7 @@ pub fn number(signal: Signal, text: &str, sign: Option<char>) -> Result<Value, S
     if let Ok(whole) = text.parse::<u32>() {
         return convert(whole.into());
     }
-    let (plain, cited) = (without_spaces(text), excerpt(text.as_bytes()));
+    let (plain, cited) = (without_spaces(text), unmasked_excerpt(text.as_bytes()));
     let (plain, divisor) = match plain.strip_suffix('%') {
         Some(_) if !matches!(signal.unit(), Unit::Ratio | Unit::Number) => {
             return Err(format!("{cited} is a percentage, and {} is not a share", signal.name()));

@@ -7,6 +7,7 @@ mod head_history;
 pub mod kubernetes;
 mod latest_values;
 pub mod log;
+mod mask;
 pub mod metrics;
 mod past_numbers;
 mod peer_observation;

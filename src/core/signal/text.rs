@@ -2,8 +2,16 @@
 
 use std::borrow::Cow;
 
+use super::mask::mask_secrets;
+
 /// Maximum length (characters).
 const KEPT: usize = 200;
+/// So much of a text is masked (bytes): more than is kept, because a part of a secret may not look like one.
+const MASKED: usize = 1024;
+/// A shorter word is no key, unless other words say so.
+const SHORTEST_KEY: usize = 20;
+/// That of a Cosmos account without its prefix. Other addresses and hashes are longer, and the keys of providers shorter.
+const SHORTEST_ADDRESS: usize = 39;
 
 /// A user's text as one printable line: line ends, terminal escapes and invisible characters are escaped, so that it cannot
 /// forge lines of a log, a status or a terminal.
@@ -41,9 +49,42 @@ fn printed(character: char) -> String {
     if is_invisible(character) { character.escape_debug().collect() } else { character.to_string() }
 }
 
-/// The beginning of `bytes` as one printable line of at most 200 characters: invalid UTF-8 is replaced, control and
-/// invisible characters (NUL, line ends, terminal escapes, text direction overrides) are escaped.
+/// A text of a node or a reference as Mainstay may show it: an [`unmasked_excerpt`] without what may be a secret. Call it
+/// where the text is read, and before anything cuts it or changes its letter case.
 pub fn excerpt(bytes: &[u8]) -> String {
+    // Versions and labels are read at every poll.
+    let is_no_host =
+        bytes.iter().filter(|byte| **byte == b'.').count() < 2 || bytes.last().is_some_and(u8::is_ascii_digit);
+    if bytes.len() < SHORTEST_KEY && is_one_word(bytes) && is_no_host {
+        return unmasked_excerpt(bytes);
+    }
+    let mut masked = mask_secrets(&line(&String::from_utf8_lossy(&bytes[..bytes.len().min(MASKED)])));
+    if bytes.len() > MASKED && masked.len() < MASKED / 2 {
+        // So much was masked that the word at the cut could be shown.
+        masked = masked.trim_end_matches(|letter: char| !" \"',;*".contains(letter)).to_owned() + "…";
+    }
+    unmasked_excerpt(masked.as_bytes())
+}
+
+/// The same for a field with a hash or an address, which looks like a key, and has to stay as it is.
+pub fn identifier(text: &str) -> String {
+    let is_no_address = |part: &&str| part.len() < SHORTEST_ADDRESS && !part.starts_with("0x");
+    let rest: String = text.split_inclusive(['.', '/', '-', '_']).filter(is_no_address).collect();
+    if is_one_word(text.as_bytes()) && excerpt(rest.as_bytes()) == rest {
+        unmasked_excerpt(text.as_bytes())
+    } else {
+        excerpt(text.as_bytes())
+    }
+}
+
+fn is_one_word(bytes: &[u8]) -> bool {
+    bytes.iter().all(|byte| byte.is_ascii_alphanumeric() || b"./-_".contains(byte))
+}
+
+/// The beginning of `bytes` as one printable line of at most 200 characters: invalid UTF-8 is replaced, control and
+/// invisible characters (NUL, line ends, terminal escapes, text direction overrides) are escaped. Only for what is never
+/// shown, or comes from no node.
+pub fn unmasked_excerpt(bytes: &[u8]) -> String {
     // A character has at most four bytes, so a large body is not read to its end.
     let head = &bytes[..bytes.len().min(4 * (KEPT + 1))];
     if head.len() < KEPT && head.iter().all(|byte| matches!(byte, b' '..=b'~')) {
@@ -126,9 +167,39 @@ mod tests {
 
     #[test]
     fn long_text_is_cut() {
-        let text = excerpt(&[b'a'; 10_000]);
+        let text = excerpt(&[b'z'; 10_000]);
         assert_eq!(text.chars().count(), KEPT);
         assert!(text.ends_with('…'));
+    }
+
+    #[test]
+    fn key_is_masked_wherever_its_text_is_cut() {
+        for filler in ["- ", "0xc0ffee4f3edf983ac636a65a842ce7c78d9aa706d3b113bce9c46f30d7d21715 "] {
+            for length in 0..MASKED + 10 {
+                let text = format!("{} Zq9vT2mK9pLw4RzB8nYc7xQ1", &filler.repeat(MASKED)[..length]);
+                assert!(!excerpt(text.as_bytes()).contains("Zq9"), "{length}");
+            }
+        }
+    }
+
+    #[test]
+    fn versions_hashes_and_addresses_stay() {
+        for version in
+            ["Geth/v1.14.0-stable-87246f3c/linux-amd64/go1.22.2", "Lighthouse/v5.1.3-3058b96/x86_64-linux"]
+        {
+            assert_eq!(excerpt(version.as_bytes()), version);
+        }
+        assert_eq!(excerpt(b"Prysm/v5.0.3/38f208d70dc95b12c08403f5c72009aaa10dfe2f"), "Prysm/v5.0.3/***");
+        for name in [
+            "5eykt4UsFv8P8NJdTREpY1vzqKqZKvdpKuc147dw2N9d",
+            "0x534e5f5345504f4c4941",
+            "wasm.osmo1qypqxpq9qcrsszg2pvxq6rs0zqg3yyc5lzv7xu/channel-12",
+            "ibc/27394FB092D2ECCD56123C74F36E4C1F926001CEADA9CA97EA622B25F41E5EB2",
+            "Polkadot Asset Hub",
+        ] {
+            assert_eq!(identifier(name), name);
+        }
+        assert_eq!(identifier("9aa3d95b3bc440fa88ea12eaa4456161"), "***");
     }
 
     #[test]

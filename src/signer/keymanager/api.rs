@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_core::signal::text::first_chars;
+use mainstay_core::signal::text::excerpt;
 use reqwest::{Client, Method, Response, redirect, retry};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -59,9 +59,9 @@ pub enum ApiError {
     Token { path: PathBuf, error: std::io::Error },
     #[error("the key manager rejects the token (status {0})")]
     Unauthorized(u16),
-    #[error("the key manager refused: {0}")]
+    #[error("the key manager refused: {}", excerpt(.0.as_bytes()))]
     Refused(String),
-    #[error("the answer does not match the Eth2 Keymanager API: {0}")]
+    #[error("the answer does not match the Eth2 Keymanager API: {}", excerpt(.0.as_bytes()))]
     Odd(String),
     #[error("failed to reach the key manager: {0}")]
     Silent(String),
@@ -176,7 +176,7 @@ impl Keymanager {
             code @ (401 | 403) => Err(ApiError::Unauthorized(code)),
             code => {
                 let text = text(answer).await.unwrap_or_default();
-                Err(ApiError::Refused(format!("{code}: {}", first_chars(&text, 256))))
+                Err(ApiError::Refused(format!("{code}: {text}")))
             }
         }
     }

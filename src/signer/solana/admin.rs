@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use mainstay_core::signal::text::first_chars;
+use mainstay_core::signal::text::{excerpt, first_chars};
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -38,7 +38,7 @@ pub struct Seen {
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum AdminError {
-    #[error("the validator refused: {message}")]
+    #[error("the validator refused: {}", excerpt(.message.as_bytes()))]
     Refused { code: i64, message: String },
     #[error("the answer of the validator's admin RPC is invalid: {0}")]
     Odd(String),

@@ -5,7 +5,10 @@
 
 use mainstay_core::{
     chain::lower_median,
-    signal::{AppState, Block, Hash, Unknown, Wall, text::excerpt},
+    signal::{
+        AppState, Block, Hash, Unknown, Wall,
+        text::{excerpt, identifier},
+    },
 };
 use serde::Deserialize;
 
@@ -61,7 +64,7 @@ pub fn status(body: &[u8], chain_id: &str, wall_now: Wall) -> Result<Status, Unk
 
 pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
     let verify = |node_info: &NodeInfo| {
-        let chain = excerpt(node_info.network.as_bytes());
+        let chain = expected.show(&node_info.network);
         expected.check(&[&chain]).map(|()| chain)
     };
     let StatusResult { node_info, sync_info, validator_info } = uri_outcome(body).or_else(|error| {
@@ -80,11 +83,11 @@ pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> R
         chain,
         version: excerpt(version.as_bytes()),
         head: sync_info.latest_block_height.0,
-        hash: excerpt(sync_info.latest_block_hash.as_bytes()),
+        hash: identifier(&sync_info.latest_block_hash),
         block_time_skew: skew,
         syncing: sync_info.catching_up,
         signing: validator_info.voting_power.0 > 0,
-        address: excerpt(validator_info.address.as_bytes()),
+        address: identifier(&validator_info.address),
         key: validator_info.pub_key["value"].as_str().unwrap_or_default().to_owned(),
     })
 }

@@ -7,7 +7,10 @@ use futures::future::join_all;
 use mainstay_core::{
     governance::{ChainGovernance, Proposal, Slashing},
     policy::NetworkPlan,
-    signal::{Unknown, Wall, text::excerpt},
+    signal::{
+        Unknown, Wall,
+        text::{excerpt, identifier},
+    },
 };
 use mainstay_net::Client;
 use mainstay_resources::Family;
@@ -144,7 +147,8 @@ async fn read_page(session: &Session<'_>) -> Result<(Page, &'static str), AskErr
 
 async fn verified<'a>(endpoint: &'a Endpoint, network: &NetworkPlan) -> Result<Session<'a>, AskError> {
     let session = endpoint.session()?;
-    Expected::exactly(&network.chain_id).check(&[&excerpt(rest::chain(&session).await?.as_bytes())])?;
+    let expected = Expected::exactly(&network.chain_id);
+    expected.check(&[&expected.show(&rest::chain(&session).await?)])?;
     Ok(session)
 }
 
@@ -162,7 +166,7 @@ async fn proposals(
     for open in page.proposals.into_iter().take(MOST) {
         let (id, mut cast, mut unread_voters) = (open.id.0, Vec::new(), Vec::new());
         for voter in voters {
-            let name = excerpt(voter.as_bytes());
+            let name = identifier(voter);
             match vote(session, module, id, voter).await {
                 Ok(vote) => cast.push((name, vote)),
                 Err(error) => {
@@ -198,5 +202,5 @@ async fn vote(session: &Session<'_>, module: &str, id: u64, voter: &str) -> Resu
     };
     let options: Vec<_> =
         options.iter().filter_map(|of| of["option"].as_str()?.strip_prefix("VOTE_OPTION_")).collect();
-    Ok(Some(excerpt(options.join(" and ").to_lowercase().replace('_', " ").as_bytes())))
+    Ok(Some(excerpt(options.join(" and ").as_bytes()).to_lowercase().replace('_', " ")))
 }

@@ -1,7 +1,7 @@
 //! The upgrade that a Cosmos SDK chain has planned: in `x/upgrade` (cosmos-sdk 0.54), or in Celestia's `x/signal`
 //! (`celestia/signal/v1/query.proto`), which leaves the plan of `x/upgrade` empty.
 
-use mainstay_core::signal::{Mono, Upgrade, text::excerpt};
+use mainstay_core::signal::{Mono, Upgrade, text::identifier};
 use serde::Deserialize;
 
 use crate::{
@@ -59,7 +59,7 @@ impl PlanReader {
         let current = session.get::<CurrentPlan>("/cosmos/upgrade/v1beta1/current_plan").await;
         let current = current.map(|CurrentPlan { plan }| {
             let plan = plan.filter(|plan| plan.height.0 > 0)?;
-            Some(Upgrade { name: excerpt(plan.name.as_bytes()), height: plan.height.0, halts: true })
+            Some(Upgrade { name: identifier(&plan.name), height: plan.height.0, halts: true })
         });
         let is_settled = current.as_ref().map_or_else(AskError::is_silence, Option::is_some);
         let plan = if is_settled || now < self.lacks_signal_until {

@@ -209,7 +209,7 @@ impl Rest {
             if matches!(answer, Err(AskError::Failed(Failure::Silent { .. }))) {
                 lock(&self.facts[position]).timed_out_at = Some(now);
             }
-            self.chain.check(&[&excerpt(answer?.as_bytes())])?;
+            self.chain.check(&[&self.chain.show(&answer?)])?;
             lock(&self.facts[position]).verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.

@@ -14,7 +14,7 @@ mod scan;
 pub use labels::{Label, Labels};
 pub use line::Series;
 
-use mainstay_core::signal::text::excerpt;
+use mainstay_core::signal::text::{abbreviate, excerpt};
 
 /// The format of a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -183,8 +183,8 @@ impl Reader {
         self.summary.lines += 1;
         self.summary.bad += 1;
         if self.summary.first_bad.is_none() {
-            let beginning = &line[..line.len().min(60)];
-            self.summary.first_bad = Some((self.summary.lines, format!("{why}: {}", excerpt(beginning))));
+            let beginning = abbreviate(&excerpt(line), 60);
+            self.summary.first_bad = Some((self.summary.lines, format!("{why}: {beginning}")));
         }
     }
 }

@@ -1,6 +1,6 @@
 //! PURE. The queries, as bytes and back.
 
-use mainstay_core::signal::text::excerpt;
+use mainstay_core::signal::text::{excerpt, identifier};
 use prost::{DecodeError, Message};
 
 use super::messages::{
@@ -88,7 +88,7 @@ impl Question {
         Ok(match self {
             Self::Channel(_) => {
                 let Channel { state, counterparty: ChannelRequest { port, channel, .. } } = read_first(bytes)?;
-                Answer::Counterparty((state == OPEN).then(|| excerpt(format!("{port}/{channel}").as_bytes())))
+                Answer::Counterparty((state == OPEN).then(|| identifier(&format!("{port}/{channel}"))))
             }
             Self::Client(_) => {
                 let IdentifiedClientState { id, state } = read_first(bytes)?;

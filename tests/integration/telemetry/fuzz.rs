@@ -28,7 +28,7 @@ use crate::telemetry::{
     recorded_answers::{self, PORT},
 };
 
-const BASE: &str = "http://127.0.0.1:1";
+pub const BASE: &str = "http://127.0.0.1:1";
 
 /// Fragments that are difficult for parsers.
 const FRAGMENTS: &[&[u8]] = &[
@@ -140,16 +140,16 @@ fn on_chain(family: Family, question: &str) -> Option<String> {
 }
 
 /// A source to fuzz.
-struct Parser {
-    name: String,
-    family: Family,
-    kind: SourceKind,
+pub struct Parser {
+    pub name: String,
+    pub family: Family,
+    pub kind: SourceKind,
     /// The answer, if it is the same for every request.
-    page: Option<&'static str>,
+    pub page: Option<&'static str>,
 }
 
 /// Each kind of source, wallets of each family, and each exporter's page.
-fn parsers() -> Vec<Parser> {
+pub fn parsers() -> Vec<Parser> {
     let mut kinds = recorded_answers::kinds();
     kinds[0] = SourceKind::CometBft { port: PORT, rest: Some(PORT) };
     kinds.push(SourceKind::Feed { contract: format!("0x{}", "5".repeat(40)), heartbeat: 3_600_000 });

@@ -23,6 +23,7 @@ mod prometheus_parity;
 mod recorded_answers;
 mod reference;
 mod runner;
+mod secrets;
 mod work;
 
 use std::{net::SocketAddr, time::Duration};

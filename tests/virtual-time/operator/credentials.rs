@@ -115,7 +115,7 @@ async fn key_in_an_address_goes_only_to_its_provider_and_may_be_rotated() {
     scenario.patch(NETWORK, &json!({"spec": {"references": references}})).await;
     scenario.fleet.cluster.serve(
         "provider.test",
-        Router::new().fallback(async |uri: Uri| (StatusCode::UNAUTHORIZED, format!("no plan for {uri}"))),
+        Router::new().fallback(async |uri: Uri| (StatusCode::UNAUTHORIZED, format!("no plan for {}", uri.path()))),
     );
     let (requests, file) = start(
         &mut scenario,

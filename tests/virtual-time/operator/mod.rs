@@ -35,6 +35,7 @@ mod repeated_failovers;
 mod replacements;
 mod rerouting_times;
 mod restarts;
+mod secrets;
 mod selectors;
 mod small_fleets;
 mod stages;

@@ -4,7 +4,7 @@ mod exits;
 
 pub use exits::{Ending, KnownExit, explain_log, is_own_failure, recognise};
 
-use super::text::excerpt;
+use super::text::unmasked_excerpt;
 use crate::signal::{Mono, Poll, Signal, Value};
 
 /// The part of a pod's status that is telemetry.
@@ -31,8 +31,8 @@ pub fn poll(health: &PodHealth, at: Mono) -> Poll {
         values: vec![
             (Signal::Ready, Ok(Value::Whole(u64::from(*ready)))),
             (Signal::Restarts, Ok(Value::Whole(*restarts))),
-            (Signal::WaitingReason, Ok(Value::Text(excerpt(waiting_reason.as_bytes())))),
-            (Signal::LastExit, Ok(Value::Text(excerpt(last_exit.as_bytes())))),
+            (Signal::WaitingReason, Ok(Value::Text(unmasked_excerpt(waiting_reason.as_bytes())))),
+            (Signal::LastExit, Ok(Value::Text(unmasked_excerpt(last_exit.as_bytes())))),
             (Signal::FatalExit, Ok(Value::Whole(u64::from(*fatal)))),
         ],
         ..Poll::default()

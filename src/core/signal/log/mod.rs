@@ -2,7 +2,6 @@
 
 mod entries;
 mod innermost;
-mod mask;
 mod progress;
 mod quote;
 
@@ -13,6 +12,6 @@ use regex::{Regex, RegexBuilder};
 
 /// It ignores letter case, unless it says otherwise.
 #[expect(clippy::expect_used, reason = "the patterns are constants, and the tests use each")]
-fn compile(pattern: &str) -> Regex {
+pub(super) fn compile(pattern: &str) -> Regex {
     RegexBuilder::new(pattern).case_insensitive(true).build().expect("a valid pattern")
 }

@@ -2,11 +2,11 @@
 
 use std::fmt;
 
-use super::{
-    entries::{Entry, Level, Log},
+use super::entries::{Entry, Level, Log};
+use crate::signal::{
     mask::mask_secrets,
+    text::{abbreviate, line},
 };
-use crate::signal::text::{abbreviate, line};
 
 /// Characters of a long line: its start, and what surrounds its innermost error or else its end.
 const START: usize = 150;

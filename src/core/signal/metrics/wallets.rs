@@ -1,6 +1,6 @@
 //! Which wallet a series of balances is about.
 
-use crate::signal::text::excerpt;
+use crate::signal::text::identifier;
 
 /// The most wallets of a target that are forecast one by one. Beyond that only the lowest balance is.
 pub const MOST_WALLETS: usize = 128;
@@ -11,6 +11,6 @@ const LABELS: [&str; 8] =
 
 /// Safe to display. `label` has the value of a label of the series.
 pub fn name_wallet<T: AsRef<str>>(label: impl Fn(&str) -> Option<T>) -> String {
-    let parts = LABELS.into_iter().filter_map(label).map(|value| excerpt(value.as_ref().as_bytes()));
+    let parts = LABELS.into_iter().filter_map(label).map(|value| identifier(value.as_ref()));
     parts.filter(|part| !part.is_empty()).collect::<Vec<_>>().join(", ")
 }

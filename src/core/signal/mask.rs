@@ -1,10 +1,10 @@
-//! Removes what may be a secret from a line of a log. In doubt it removes too much.
+//! Removes what may be a secret from a line of a log, or from any other text of a node. In doubt it removes too much.
 
 use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-use super::compile;
+use super::log::compile;
 
 const MASK: &str = "***";
 /// The end of the name of a setting with a secret.
@@ -33,6 +33,8 @@ r"()(?:(?:0x)?[0-9a-f]{1,3}[ ,:]+){15,}(?:0x)?[0-9a-f]{1,3}",
 r#"((?:authorization|cookie|phrase|mnemonic)\\?["']? ?[:=] ?)[^;]*(?:; ?[a-z_]+=\S+)*"#,
 r"( -u |--user )\S+:\S+",
 r"(%3a%2f%2f|xox[a-z]-)\S+",
+// Alone, so that the version before the hash of a commit stays.
+r"()\b(?:0x)?[0-9a-f]{32,}\b",
 &format!(r#"({SECRET}\\?", ?\\?"value\\?": ?|-{SECRET}\\?["'], ?|<[a-z]*{SECRET}>|{SECRET}["']? ?=> ?){VALUE}"#),
         r"()[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}",
         &format!(r#"({SECRET}\\?["']? ?[:=] ?){VALUE}"#),
@@ -53,6 +55,26 @@ static MNEMONIC: LazyLock<Regex> =
 /// No mnemonic has these words.
 static OF_A_SENTENCE: LazyLock<Regex> = LazyLock::new(|| compile(" (the|not|was|with|and|for|could|from|has) "));
 static LONG_WORD: LazyLock<Regex> = LazyLock::new(|| compile("[a-z0-9+/_-]{20,}=?=?"));
+/// What may show that it is a host, its subdomains, and its domain.
+static HOST: LazyLock<Regex> = LazyLock::new(|| {
+    compile(r"(://|@|lookup |enotfound |eai_again )?((?:[a-z0-9_-]+\.)+)([a-z0-9-]+\.([a-z]{2,}))\b")
+});
+/// A name with dots and another ending may be that of a class, a setting or a file.
+const PUBLIC_ENDINGS: [&str; 12] =
+    ["com", "org", "net", "io", "dev", "pro", "xyz", "cloud", "network", "app", "co", "tech"];
+
+/// Some providers put the key into a subdomain, and a short key looks like a word. So only short words stay, except in the
+/// names of the cluster.
+fn mask_subdomains(host: &Captures<'_>) -> String {
+    let (before, ending) = (host.get(1).map_or("", |before| before.as_str()), &host[4]);
+    if ["svc", "local"].contains(&ending) || (before.is_empty() && !PUBLIC_ENDINGS.contains(&ending)) {
+        return host[0].to_owned();
+    }
+    let is_short =
+        |word: &str| word.len() < if word.bytes().all(|byte| byte.is_ascii_lowercase()) { 8 } else { 4 };
+    let labels = host[2].split('.').map(|label| if label.split('-').all(is_short) { label } else { MASK });
+    [before, &labels.collect::<Vec<_>>().join("."), &host[3]].concat()
+}
 
 /// Whether it is hex, base58, base64 or a token, and no path or name.
 fn is_random(word: &str) -> bool {
@@ -76,7 +98,7 @@ pub(super) fn mask_secrets(line: &str) -> String {
         };
         line = form.replace_all(&line, mask).into_owned();
     }
-    mask_matches(&line, &LONG_WORD, is_random)
+    mask_matches(&HOST.replace_all(&line, mask_subdomains), &LONG_WORD, is_random)
 }
 
 fn mask_matches(line: &str, form: &Regex, is_secret: fn(&str) -> bool) -> String {
@@ -97,6 +119,8 @@ mod tests {
             "failed to read jwt secret: open /etc/jwt.hex: no such file or directory",
             "Post \"http://l1.chain.svc:8545\": dial tcp 10.0.0.7:8545: connect: connection refused",
             "unknown flag: --p2p.sedes",
+            "lookup sequencer-0.optimism.svc.cluster.local: no such host",
+            "wss://eth-mainnet.g.example.com is down: java.util.concurrent.TimeoutException",
             "Error: the node could not start since the data dir was made with some other chain than this one",
         ] {
             assert_eq!(mask_secrets(line), line);
@@ -117,6 +141,8 @@ mod tests {
             "password => 'walnut'",
             r#"invalid value "walnut" for flag -password"#,
             "xoxb-12-34-walnut",
+            "Post \"https://walnut7.eth.example.org\": dial tcp: lookup walnut7.eth.example.org: no such host",
+            "certificate is not valid for eth-walnutab.example.com",
             "https%3A%2F%2Fbob%3Awalnut%40rpc.io",
             &"1. walnut ".repeat(12),
             &r"walnut\n".repeat(12),
