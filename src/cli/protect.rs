@@ -76,6 +76,9 @@ pub struct Args {
     /// The image of the signer; defaults to that of the installed Mainstay
     #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     image: Option<String>,
+    /// A further namespace whose pods may connect to the members, such as that of Prometheus, or with -f that of Mainstay unless it is `mainstay-system`; repeatable
+    #[arg(long, value_name = "NAMESPACE", value_delimiter = ',', value_parser = parse_namespace)]
+    allow_from: Vec<String>,
     /// Connect to the address of the pod instead of through the API server
     #[arg(long, conflicts_with = "filename")]
     direct: bool,
@@ -106,12 +109,12 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         let (objects, namespace, client) = read_objects(args).await?;
         let validator = Validator::find(&objects, &namespace, kind, name)?;
         let keys = find_keys(args, &validator, client.clone()).await?;
-        let image = match (&args.image, &client) {
-            (None, Some(client)) => find_installed_image(client).await?,
-            (image, _) => image.clone().unwrap_or_default(),
-        };
+        let installed = list_installed(client.as_ref()).await;
+        let image = args.image.clone().map_or_else(|| find_image(&installed), Ok)?;
         let choices = Choices {
             image,
+            own_namespaces: list_namespaces(&installed),
+            allowed_namespaces: args.allow_from.clone(),
             members: args.members,
             sites: args.part.clone().map(|part| Sites { names: args.sites.clone(), part }),
             network: args.network.clone(),
@@ -189,12 +192,20 @@ async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client
     })?)
 }
 
-async fn find_installed_image(client: &Client) -> Result<String, String> {
-    let listed = objects::get(client, "/apis/apps/v1/deployments?labelSelector=app.kubernetes.io/name%3Dmainstay")
-        .await
-        .unwrap_or_default();
-    let operators =
-        items(&listed["items"]).iter().map(|deployment| &deployment["spec"]["template"]["spec"]["containers"][0]);
+/// The Deployments of Mainstay, as far as the user may see them.
+async fn list_installed(client: Option<&Client>) -> Vec<Value> {
+    let Some(client) = client else { return Vec::new() };
+    let listed = objects::get(client, "/apis/apps/v1/deployments?labelSelector=app.kubernetes.io/name%3Dmainstay");
+    items(&listed.await.unwrap_or_default()["items"]).to_vec()
+}
+
+fn list_namespaces(installed: &[Value]) -> Vec<String> {
+    let found: BTreeSet<_> = installed.iter().filter_map(|own| own["metadata"]["namespace"].as_str()).collect();
+    if found.is_empty() { vec!["mainstay-system".into()] } else { found.into_iter().map(Into::into).collect() }
+}
+
+fn find_image(installed: &[Value]) -> Result<String, String> {
+    let operators = installed.iter().map(|deployment| &deployment["spec"]["template"]["spec"]["containers"][0]);
     // Anyone can label a Deployment, and this image gets the key: so all have to agree.
     let images: BTreeSet<_> = operators.clone().filter_map(|container| container["image"].as_str()).collect();
     let image = images

@@ -35,7 +35,7 @@ fn find_selector(object: &Value) -> Value {
     }
 }
 
-fn is_selected_by(object: &Value, labels: &Labels) -> bool {
+pub(super) fn is_selected_by(object: &Value, labels: &Labels) -> bool {
     let selector = find_selector(object);
     selector.is_object() && selects(&selector, labels)
 }
@@ -154,7 +154,12 @@ impl<'a> Group<'a> {
         let is_foreign = |object: &&Value| find_selector(object)["matchLabels"][SIGNER] != name;
         let sets = self.members.iter().filter_map(|member| find("StatefulSet", &self.name_set(member)));
         let taken = sets
-            .chain(SELECTING.into_iter().filter_map(|kind| find(kind, &self.name_shared_objects())))
+            .chain(
+                SELECTING
+                    .into_iter()
+                    .chain(["NetworkPolicy"])
+                    .filter_map(|kind| find(kind, &self.name_shared_objects())),
+            )
             .find(is_foreign)
             .or(find("FailoverGroup", name).filter(|group| group["spec"]["identity"] != self.identity))
             .or(find("SigningIdentity", &self.identity).filter(|identity| {
@@ -238,7 +243,7 @@ impl<'a> Group<'a> {
         let with_spec = |version: &str, kind: &str, spec: Value| {
             validator.describe(version, kind, &shared, json!({"spec": spec}))
         };
-        let mut objects = vec![
+        vec![
             (
                 "The key. No member signs before `mainstay adopt`.",
                 validator.describe(
@@ -274,17 +279,7 @@ impl<'a> Group<'a> {
                     json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": {SIGNER: name}}),
                 ),
             ),
-        ];
-        for former in self.list_left_behind("NetworkPolicy") {
-            let (mut spec, name) =
-                (former["spec"].clone(), format!("{}-{shared}", text(&former["metadata"]["name"])));
-            spec["podSelector"] = self.selector();
-            objects.push((
-                "The members are as closed as the former validator.",
-                validator.describe("networking.k8s.io/v1", "NetworkPolicy", &name, json!({"spec": spec})),
-            ));
-        }
-        objects
+        ]
     }
 
     /// The rules, sources, needs and sinks of the validator's own policy stay.
@@ -315,7 +310,7 @@ impl<'a> Group<'a> {
     }
 
     /// The objects that select the validator and no member.
-    fn list_left_behind(&self, kind: &'static str) -> impl Iterator<Item = &'a Value> {
+    pub fn list_left_behind(&self, kind: &'static str) -> impl Iterator<Item = &'a Value> {
         self.validator.list(kind).filter(|object| {
             is_selected_by(object, &self.validator.labels()) && !is_selected_by(object, &self.labels)
         })
@@ -330,11 +325,6 @@ impl<'a> Group<'a> {
             )
         });
         let mut notes: Vec<_> = services.collect();
-        if self.validator.list("NetworkPolicy").next().is_some() {
-            notes.push(format!(
-                "NetworkPolicies have to let pods with {label} reach their peers and the API server, and let Mainstay reach their port gate"
-            ));
-        }
         if self.validator.software == Software::CometBft {
             if self.allowed_misses.is_none() {
                 notes.push("the chain's limit for jail is unknown: keep the window below a tenth of the blocks that a validator may miss".into());

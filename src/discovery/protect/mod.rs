@@ -6,6 +6,7 @@ mod command;
 mod differences;
 mod group;
 mod history;
+mod ingress;
 mod key_material;
 mod key_sources;
 mod key_steps;
@@ -32,6 +33,10 @@ pub use validator::{Keys, Software, Validator};
 pub struct Choices {
     /// That of Mainstay.
     pub image: String,
+    /// The namespaces in which Mainstay runs.
+    pub own_namespaces: Vec<String>,
+    /// Those whose pods may all reach the members, such as that of Prometheus.
+    pub allowed_namespaces: Vec<String>,
     pub members: u8,
     /// Instead of `members`.
     pub sites: Option<Sites>,
@@ -166,6 +171,7 @@ fn describe_group(
     }
     let repairs = repairs::Repairs::plan(validator, &conversion, choices);
     let mut objects = group.describe(&conversion.source, &repairs);
+    objects.extend(ingress::describe(&group, choices));
     if validator.software == Software::Lodestar {
         objects.extend(history::describe_export(validator, &choices.image).map_err(|why| vec![why])?);
     }
@@ -193,6 +199,7 @@ fn describe_group(
     notes.extend(policies.and_then(|(former, policy)| differences::compare_policies(former, &policy["spec"])));
     notes.extend(key_sources::list_other_users(validator, &conversion.key_secrets));
     notes.extend(group.list_notes());
+    notes.extend(ingress::list_notes(&group, choices));
     notes.extend(repairs.notes);
     Ok(match &choices.sites {
         Some(sites) => {

@@ -447,3 +447,23 @@ async fn other_workload_with_the_key_is_named() {
     objects.push(other);
     protect(&objects, "").await.assert_complains(0, "monitor also has Secret val-key");
 }
+
+#[tokio::test]
+async fn only_mainstay_and_named_namespaces_reach_the_signers_and_no_closed_port_opens() {
+    let read_rules = async |objects: &[Value]| {
+        let all = documents(&protect(objects, "--allow-from monitoring").await.stdout);
+        let is_own = |of: &&Value| of["kind"] == "NetworkPolicy" && of["metadata"]["name"] == "val-members";
+        all.iter().find(is_own).expect("a NetworkPolicy")["spec"]["ingress"].clone()
+    };
+    let select = |name: &str| json!({"matchLabels": {"kubernetes.io/metadata.name": name}});
+    let admitted = json!({"from": [
+        {"podSelector": {"matchLabels": {"mainstay.dev/signer": "val"}}},
+        {"namespaceSelector": select("mainstay-system"), "podSelector": {"matchLabels": {"app.kubernetes.io/name": "mainstay"}}},
+        {"namespaceSelector": select("monitoring")},
+    ]});
+    let mut objects = change_example(&[(NODE, "ports", json!([{"name": "p2p", "containerPort": 30000}]))]);
+    assert_eq!(read_rules(&objects).await, json!([admitted, {"ports": [{"protocol": "TCP", "port": 30000}]}]));
+    objects.push(json!({"apiVersion": "networking.k8s.io/v1", "kind": "NetworkPolicy",
+        "metadata": {"name": "deny", "namespace": "validator"}, "spec": {"podSelector": {}}}));
+    assert_eq!(read_rules(&objects).await, json!([admitted]));
+}
