@@ -33,12 +33,13 @@ image:
 imagePullSecrets: []
 
 # The operator's configuration file, which the operator validates at its start. A change restarts the replicas one at a time.
+# It is stored in a ConfigMap, so the chart refuses addresses and headers with keys.
 config:
   # Receivers of notices and alerts, by the names that policies use:
-  #   oncall: {webhook: {url: "https://pager.example.org/hook", authorizationFile: /etc/mainstay-credentials/oncall}}
+  #   oncall: {webhook: {urlFile: /etc/mainstay-credentials/oncall}}
   #   team: {alertmanager: {url: "http://alertmanager.monitoring:9093"}}
   sinks: {}
-  # The sinks of every policy and failover group without `notify`:
+  # The sinks of every policy and failover group without `notify`. Only these are open to all namespaces:
   # defaultSinks: [oncall]
   # Keys of providers and passwords of nodes, from files (docs/credentials.md):
   # credentials: {provider: {url: "https://eth.example.org/v2", urlFile: /etc/mainstay-credentials/provider}}
@@ -103,20 +104,23 @@ jobs:
   # Whether policies (remediation.job) and FailoverGroups (handover.job) may run a suspended CronJob. Grants Mainstay the
   # permission to create Jobs, and thereby pods, in its namespaces.
   enabled: false
-  # The bounds of these Jobs. Without them, a Job can have any image, service account and volume, and every Network has the
-  # condition Unbounded. Write objects as NAMESPACE/NAME; a * at the end of an entry stands for any text.
+  # The bounds of these Jobs; both are required if enabled. Write objects as NAMESPACE/NAME; a * at the end of an entry stands
+  # for any text.
   serviceAccounts: []
   images: []
-  # What the Jobs may mount or read, once the two lists above are set.
+  # What the Jobs may mount or read.
   secrets: []
   claims: []
+  # Instead of the lists, for Jobs that need privileges or their machine. Mainstay's token can then run any pod, and so read
+  # any key, and every Network has the condition Unbounded.
+  unbounded: false
 
 standby:
   # Whether policies (remediation.standby) may fail a relayer or a validator client without keys over to another workload.
   # Grants Mainstay the permission to read the Deployments and StatefulSets of its namespaces, and to scale them between zero
   # and one replica.
   enabled: false
-  # The only workloads that it can scale, as NAMESPACE/NAME. Empty: any, and every Network has the condition Unbounded.
+  # The only workloads that it can scale, as NAMESPACE/NAME. Required if enabled.
   workloads: []
 
 containerRestart:
@@ -150,9 +154,8 @@ upgrade:
   enabled: false
   # The only images that the API server lets Mainstay set. A * at the end stands for any text: registry.example.org/gaia:*
   images: []
-  # Whether an image can replace only one of its own repository. Otherwise any pod can get a listed image, and every Network
-  # has the condition Unbounded.
-  sameRepository: false
+  # An image can replace only one of its own repository. With `enabled`, the chart refuses `false`.
+  sameRepository: true
   # Exceptions, for a chain whose images have moved: [registry.example.org/old-gaia]
   formerRepositories: []
 
@@ -202,9 +205,12 @@ rotation:
 retireOnUninstall: true
 
 networkPolicy:
-  # Allows ingress to the port for health and metrics, and egress to DNS, the ports below, pods in the managed namespaces,
-  # and the other replicas.
+  # Admits only Mainstay's own pods to the port for health and metrics. Allows egress to DNS, the ports below, pods in the
+  # managed namespaces, and the other replicas.
   enabled: true
+  # Who else may open that port, as peers of a NetworkPolicy: your Prometheus, or the ingress that publishes /heartbeat.
+  # Required with serviceMonitor.enabled or prometheusRule.enabled.
+  allowFrom: []
   # TCP ports that Mainstay may reach at any address: for the API server, and for references and sinks by HTTPS.
   egressPorts: [443, 6443]
   # Additional rules, such as for an Alertmanager in a namespace that Mainstay does not manage.
@@ -241,7 +247,7 @@ grafana:
 dashboard:
   # Read-only web pages about all networks, on port 8081. They have no login: put your ingress's own in front of them.
   enabled: false
-  # Who may open the port, as peers of a NetworkPolicy: the pods of your ingress controller. Required with networkPolicy.enabled.
+  # Who may open the port, as peers of a NetworkPolicy: the pods of your ingress controller. Required if enabled.
   allowFrom: []
 
 flowSchema:

@@ -77,6 +77,12 @@ pub fn repair_values() -> Value {
         "move": {"enabled": true}, "resync": {"enabled": true, "snapshots": snapshots}})
 }
 
+/// Those that grant Jobs and a standby, within bounds.
+pub fn workload_values() -> Value {
+    json!({"jobs": {"enabled": true, "serviceAccounts": ["default/*"], "images": ["handover"]},
+        "standby": {"enabled": true, "workloads": ["default/hermes*"]}})
+}
+
 /// No value has its default.
 fn everything() -> Value {
     let repairs = repair_values();
@@ -89,7 +95,7 @@ fn everything() -> Value {
         "upgrade": repairs["upgrade"],
         "namespaces": ["cosmos", NAMESPACE],
         "replicas": 3,
-        "standby": {"enabled": true},
+        "standby": workload_values()["standby"],
         "image": {"digest": format!("sha256:{}", "0".repeat(64))},
         "imagePullSecrets": [{"name": "registry"}],
         "config": {
@@ -114,7 +120,8 @@ fn everything() -> Value {
         "nodeSelector": {"kubernetes.io/os": "linux"},
         "tolerations": [{"key": "dedicated", "operator": "Exists"}],
         "affinity": {"nodeAffinity": {}},
-        "networkPolicy": {"egressPorts": [443, 26657], "extraEgress": [{"ports": [{"protocol": "TCP", "port": 9093}]}]},
+        "networkPolicy": {"allowFrom": [{"podSelector": {"matchLabels": {"app": "prometheus"}}}],
+            "egressPorts": [443, 26657], "extraEgress": [{"ports": [{"protocol": "TCP", "port": 9093}]}]},
         "prometheusRule": {"enabled": true, "labels": {"release": "prometheus"}, "runbooks": "https://example.org/alerts"},
         "grafana": {"enabled": true, "labels": {"grafana_dashboard": "2"}, "annotations": {"grafana_folder": "Chains"}},
         "dashboard": {"enabled": true, "allowFrom": [{"podSelector": {"matchLabels": {"app": "proxy"}}}]},

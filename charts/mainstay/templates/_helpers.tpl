@@ -161,6 +161,20 @@ env:
 {{- if and (has "upgrade" $granted) (not (and (has "logs" $granted) .Values.admission.enabled)) -}}
 {{- fail "upgrade.enabled needs logs.enabled, because a node that exits at an upgrade says so only in its log, and admission.enabled, without which Mainstay could run any image" -}}
 {{- end -}}
+{{- if and (has "upgrade" $granted) (eq (toString .Values.upgrade.sameRepository) "false") -}}
+{{- fail "upgrade.sameRepository is false, so any pod could get a listed image: set it to true, and list in upgrade.formerRepositories where the images of a chain have been before" -}}
+{{- end -}}
+{{- with .Values.jobs -}}
+{{- if and .enabled (not .unbounded) (not (and .images .serviceAccounts)) -}}
+{{- fail "jobs.enabled needs both jobs.serviceAccounts and jobs.images: list those of your CronJobs; without these bounds, Mainstay could read any Secret" -}}
+{{- end -}}
+{{- if and .unbounded (or .images .serviceAccounts .secrets .claims) -}}
+{{- fail "jobs.unbounded would switch the lists of jobs off: remove either it or them" -}}
+{{- end -}}
+{{- end -}}
+{{- if and (.Values.standby).enabled (not .Values.standby.workloads) -}}
+{{- fail "standby.enabled needs standby.workloads: list each as NAMESPACE/NAME; without this bound, Mainstay could start a retired validator" -}}
+{{- end -}}
 {{- with (.Values.resync).snapshots -}}
 {{- if .enabled -}}
 {{- if not (and .max .claimPrefixes $.Values.resync.enabled $.Values.admission.enabled) -}}
@@ -178,14 +192,8 @@ env:
 {{- if not .Values.admission.enabled -}}
 {{- $can = append $can "give any pod any image, and use its other permissions without limits (set admission.enabled)" -}}
 {{- end -}}
-{{- if and .Values.jobs.enabled (not .Values.jobs.images) -}}
-{{- $can = append $can "run a Job with any image, service account and Secret (set jobs.serviceAccounts and jobs.images)" -}}
-{{- end -}}
-{{- if and (.Values.standby).enabled (not (.Values.standby).workloads) -}}
-{{- $can = append $can "start or stop any workload of one replica (set standby.workloads)" -}}
-{{- end -}}
-{{- if and (.Values.upgrade).enabled (not (.Values.upgrade).sameRepository) -}}
-{{- $can = append $can "give a listed image to any pod (set upgrade.sameRepository)" -}}
+{{- if and .Values.jobs.enabled .Values.jobs.unbounded -}}
+{{- $can = append $can "run a Job with any image, service account and Secret (replace jobs.unbounded by jobs.serviceAccounts and jobs.images)" -}}
 {{- end -}}
 {{- with $can -}}
 the chart's values lack bounds, see SECURITY.md: Mainstay's token can {{ join "; " . }}

@@ -24,7 +24,6 @@ agree, and a missing one would either allow any image or block every update of a
     {{- include "mainstay.isListed" (dict "list" $upgrade.images "text" "new.image") | nindent 6 }})
   reason: Forbidden
   message: Mainstay can use only the images that upgrade.images of its chart lists
-{{- if $upgrade.sameRepository }}
 - expression: >-
     {{ .containers }}.all(new, {{ .former }}.exists(old,
       {{ include "mainstay.repositoryOf" "old" }} in
@@ -32,7 +31,6 @@ agree, and a missing one would either allow any image or block every update of a
   reason: Forbidden
   message: >-
     Mainstay can replace only an image of the same repository, or of one that upgrade.formerRepositories of its chart lists
-{{- end }}
 {{- end }}
 
 {{/* Another spelling of the digest that a container runs restarts it with the same program. Only the kubelet writes imageID. */}}

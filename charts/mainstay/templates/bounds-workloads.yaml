@@ -13,9 +13,7 @@ validations:
 - expression: '[object, oldObject].all(scale, !has(scale.spec) || !has(scale.spec.replicas) || scale.spec.replicas <= 1)'
   reason: Forbidden
   message: Mainstay can scale a workload only between zero and one replica
-{{- with .Values.standby.workloads }}
-{{ include "mainstay.listedObjects" (dict "names" "[request.name]" "list" . "value" "standby.workloads") }}
-{{- end }}
+{{ include "mainstay.listedObjects" (dict "names" "[request.name]" "list" .Values.standby.workloads "value" "standby.workloads") }}
 {{- end }}
 
 {{/*
@@ -55,10 +53,7 @@ validations:
   reason: Forbidden
   message: Mainstay can create a Job only from a CronJob, for a remediation{{ if .Values.failover.enabled }} or a handover{{ end }}, and with a deadline
 {{- with .Values.jobs }}
-{{- if or .images .serviceAccounts .secrets .claims }}
-{{- if not (and .images .serviceAccounts) }}
-{{- fail "the bounds of Jobs need both jobs.serviceAccounts and jobs.images: list those of your CronJobs" }}
-{{- end }}
+{{- if not .unbounded }}
 - expression: >-
     variables.containers.all(container,
     {{- include "mainstay.isListed" (dict "list" .images "text" "container.image") | nindent 6 }})

@@ -1,4 +1,5 @@
 {{- if not (.Values.arbiter).sites }}
+{{- include "mainstay.refuseKeys" (.Values.config | default dict) }}
 {{- range (.Values.config).defaultSinks }}
 {{- if not (hasKey ($.Values.config.sinks | default dict) .) }}
 {{- fail (printf "config.defaultSinks names %q: add that sink to config.sinks" .) }}

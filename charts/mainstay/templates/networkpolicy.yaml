@@ -1,6 +1,8 @@
 {{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
-{{- if .Values.networkPolicy.enabled }}
+{{- $isClosed := .Values.networkPolicy.enabled }}
+{{- /* Only this object keeps others from the dashboard. */}}
+{{- if or $isClosed .Values.dashboard.enabled }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -10,10 +12,22 @@ metadata:
 spec:
   podSelector:
     matchLabels: {{- include "mainstay.selectorLabels" . | nindent 6 }}
-  policyTypes: [Ingress, Egress]
+  policyTypes: [Ingress{{ if $isClosed }}, Egress{{ end }}]
   ingress:
   - ports:
     - {protocol: TCP, port: http}
+    {{- if $isClosed }}
+    {{- if and (or .Values.serviceMonitor.enabled .Values.prometheusRule.enabled (hasKey (.Values.podAnnotations | default dict) "prometheus.io/scrape")) (not .Values.networkPolicy.allowFrom) }}
+    {{- fail "networkPolicy.allowFrom: name the pods of your Prometheus, for example [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]; otherwise it cannot reach the metrics" }}
+    {{- end }}
+    # The metrics name the pods and wallets of every namespace. The kubelet's probes and port forwards pass any NetworkPolicy.
+    from:
+    - podSelector:
+        matchLabels: {{- include "mainstay.operatorLabels" . | nindent 10 }}
+    {{- with .Values.networkPolicy.allowFrom }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+    {{- end }}
   {{- if .Values.dashboard.enabled }}
   {{- if not .Values.dashboard.allowFrom }}
   {{- fail "dashboard.allowFrom: name the pods of your ingress controller, for example [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: ingress-nginx}}}]; the dashboard has no login of its own" }}
@@ -22,6 +36,7 @@ spec:
     ports:
     - {protocol: TCP, port: dashboard}
   {{- end }}
+  {{- if $isClosed }}
   egress:
   # DNS at any address: it may run in a pod or on the node. Behind its Service, OpenShift's listens on port 5353 and
   # Gardener's on 8053, and a NetworkPolicy applies to that port.
@@ -58,6 +73,7 @@ spec:
     - {protocol: TCP, port: 8080}
   {{- with .Values.networkPolicy.extraEgress }}
   {{- toYaml . | nindent 2 }}
+  {{- end }}
   {{- end }}
 {{- end }}
 {{- end }}

@@ -2,6 +2,8 @@
 serviceMonitor: {enabled: true, labels: {release: kube-prometheus-stack}}    # Prometheus selects by this label
 prometheusRule: {enabled: true, labels: {release: kube-prometheus-stack}}
 grafana: {enabled: true}                                                     # its sidecar searches all namespaces
+networkPolicy:
+  allowFrom: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]    # for the metrics
 config:
   prometheus: {url: "http://kube-prometheus-stack-prometheus.monitoring:9090"}    # for the usage of volumes
   sinks:

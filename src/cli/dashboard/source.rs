@@ -20,7 +20,9 @@ use mainstay_resources::NodeHealthPolicy;
 use serde::de::DeserializeOwned;
 use tokio::sync::Mutex;
 
-use crate::cli::{api_server, cluster_reader::ClusterReader, selection::parse_selector, stop};
+use crate::cli::{
+    api_server, cluster_reader::ClusterReader, discover::connections::get_through, selection::parse_selector, stop,
+};
 
 /// How often the objects and the values of a policy are read while a page is open; then the pods of a namespace, and those
 /// of the operator.
@@ -30,8 +32,8 @@ const OPERATORS_EVERY: Duration = Duration::from_secs(60);
 const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
 const PORT: u16 = 8080;
 const MOST_ROWS: usize = 50;
-const NO_VALUES: &str = "Values, charts and blocks are in Mainstay's memory, and none of its pods answers here: that needs `get` on \
-                         pods/proxy in its namespace.";
+const NO_VALUES: &str = "Values, charts and blocks are in Mainstay's memory, and none of its pods answers here: that needs `get` and \
+                         `create` on pods/portforward in its namespace.";
 
 type Pods = Arc<Result<Vec<PartialObjectMeta<Pod>>, String>>;
 
@@ -79,13 +81,21 @@ impl UserSource {
         }
     }
 
-    /// Asks the operator, through the API server.
+    /// Asks the operator, through the API server. Its proxy needs fewer rights than a port forward, but passes the chart's
+    /// `NetworkPolicy` only if that admits it.
     async fn ask<T: DeserializeOwned>(&self, subject: &str) -> Option<T> {
         let selected = ListParams::default().labels(stop::OPERATOR_SELECTOR);
         let operators = self.operators.get("", list_pods(Api::all(self.client.clone()), selected)).await;
         for operator in operators.as_deref().unwrap_or_default() {
             let (namespace, name) = (operator.namespace()?, operator.name_any());
-            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}:{PORT}/proxy/details/{subject}");
+            let (pods, path) = (Api::namespaced(self.client.clone(), &namespace), format!("/details/{subject}"));
+            if let Some(reply) = get_through(&pods, &name, PORT, path.clone()).await {
+                match serde_json::from_str(&reply.body) {
+                    Ok(details) if reply.status == 200 => return Some(details),
+                    _ => continue,
+                }
+            }
+            let path = format!("/api/v1/namespaces/{namespace}/pods/{name}:{PORT}/proxy{path}");
             let request = http::Request::get(path).body(Vec::new()).ok()?;
             if let Ok(Ok(details)) = tokio::time::timeout(ANSWERS_WITHIN, self.client.request(request)).await {
                 return Some(details);

@@ -123,6 +123,14 @@ impl Ports for Connections {
     }
 }
 
+/// One GET over a port forward, which passes every `NetworkPolicy`. `None` if it gets no answer, for whatever reason.
+pub async fn get_through(pods: &Api<v1::Pod>, pod: &str, port: u16, path: String) -> Option<Reply> {
+    let mut forward = timeout(ANSWER_WITHIN, pods.portforward(pod, &[port])).await.ok()?.ok()?;
+    let reply = exchange(forward.take_stream(port)?, port, Question { path, body: None }).await;
+    forward.abort();
+    reply
+}
+
 /// One request on a new connection.
 async fn exchange(stream: impl AsyncRead + AsyncWrite + Unpin, port: u16, question: Question) -> Option<Reply> {
     let request = Request::builder()

@@ -1,5 +1,6 @@
 //! Finds what the API server or the operator process would refuse, without a cluster.
 
+mod address_keys;
 mod ephemeral_data;
 mod object;
 mod shared_keys;

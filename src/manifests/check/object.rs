@@ -8,7 +8,7 @@ use mainstay_resources::{
 use mainstay_signing::{plain_name, split};
 use serde_json::Value;
 
-use super::{Families, Finding, Weight};
+use super::{Families, Finding, Weight, address_keys};
 use crate::Document;
 
 /// The kinds of `mainstay.dev`.
@@ -136,7 +136,10 @@ impl Object {
             },
             "Network" => match serde_json::from_value::<Network>(value) {
                 Ok(object) => match policy::validate_network(&object) {
-                    Ok(_) => self.network = Some(object),
+                    Ok(_) => match address_keys::find(&object.spec) {
+                        Some(field) => return Some(self.error(&field, address_keys::REFUSAL)),
+                        None => self.network = Some(object),
+                    },
                     Err(policy::NetworkProblem::Client(problem)) => {
                         return Some(self.error(&problem.place, problem.help));
                     }

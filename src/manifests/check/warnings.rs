@@ -84,7 +84,6 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
                 warn("spec.hostNetworkNamespaces", message);
             }
             declared_upgrades(spec, &mut warn);
-            keys_in_references(spec, &mut warn);
             if network.spec.allowed_namespaces.is_empty() {
                 warn("spec.allowedNamespaces", "it allows no namespace: no policy can use this network".into());
             }
@@ -235,32 +234,6 @@ fn missing_prefixes(written: &NodeHealthPolicy, policy: &Policy, warn: &mut impl
     }
 }
 
-/// A key is long and random. A name is words with hyphens between them, in which few neighbours differ in kind.
-fn looks_like_key(segment: &str) -> bool {
-    let kind = |byte: &u8| (byte.is_ascii_digit(), byte.is_ascii_uppercase());
-    let words = || segment.split(|letter: char| !letter.is_ascii_alphanumeric()).map(str::as_bytes);
-    let changes = words().flat_map(|word| word.windows(2)).filter(|pair| kind(&pair[0]) != kind(&pair[1]));
-    let is_uuid = words().map(<[u8]>::len).eq([8, 4, 4, 4, 12]);
-    let is_long = |word: &[u8]| word.len() >= if word.iter().any(u8::is_ascii_digit) { 20 } else { 24 };
-    is_uuid || words().any(is_long) || (segment.len() >= 20 && changes.count() >= 8)
-}
-
-/// Providers put the key into the path.
-fn keys_in_references(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
-    for (index, reference) in spec.references.iter().enumerate() {
-        for (field, url) in [("url", Some(&reference.url)), ("rest", reference.rest.as_ref())] {
-            let path = url.and_then(|url| url.splitn(4, '/').nth(3)).unwrap_or_default();
-            // Avalanche has the id of a chain after this.
-            let path = path.split("ext/bc/").next().unwrap_or_default();
-            if path.split('/').any(looks_like_key) {
-                let message = "its path seems to contain a key, which all readers of the Network would see: write the \
-                               address without it, and the whole one into a `urlFile` of the chart's config.credentials";
-                warn(&format!("spec.references[{index}].{field}"), message.into());
-            }
-        }
-    }
-}
-
 fn declared_upgrades(spec: &NetworkSpec, warn: &mut impl FnMut(&str, String)) {
     for (index, own) in spec.declared_upgrades.iter().enumerate() {
         let (path, name) = (format!("spec.declaredUpgrades[{index}]"), &own.name);
@@ -381,7 +354,7 @@ mod tests {
     }
 
     #[test]
-    fn key_in_the_address_of_a_reference_gets_a_warning_that_does_not_repeat_it() {
+    fn key_in_the_address_of_a_reference_is_an_error_that_does_not_repeat_it() {
         const KEY: &str = "0123456789abcdef0123456789abcdef";
         for (addresses, words) in [
             (format!("url: 'https://rpc.example.org/v2/{KEY}'"), "[0].url: its path seems"),
@@ -389,28 +362,9 @@ mod tests {
                 format!("url: 'https://rpc.example.org', rest: 'https://a.example.org/{KEY}/'"),
                 "[0].rest: its path",
             ),
-            (format!("url: 'https://rpc.example.org/{KEY}/ext/bc/C/rpc'"), "[0].url: its path seems"),
-            (format!("url: 'https://rpc.example.org/ext/bc/{KEY}/rpc'"), "0 warnings"),
-            (format!("url: 'https://{KEY}.example.org/cosmoshub-4-archive-mainnet-rpc'"), "0 warnings"),
         ] {
             let report = check_network(&format!("references: [{{name: a, {addresses}}}]"), "");
-            assert!(report.contains(words) && !report.contains(KEY), "{addresses}: {report}");
-        }
-    }
-
-    #[test]
-    fn keys_of_every_usual_form_are_told_from_names() {
-        for (segment, is_key) in [
-            ("11111111-2222-4333-8444-555555555555", true),
-            ("aBcDeFgHiJkLmNoPqRsT", true),
-            ("abcdefghijklmnopqrstuvwxyz", true),
-            ("aB3dE-gH1jK_mN0pQ-sT2vW", true),
-            ("cosmoshub-4-archive-mainnet-rpc", false),
-            ("eth2-beacon-v1_holesky-17000", false),
-            ("arbitrumOneArchiveNode", false),
-        ] {
-            let report = check_network(&format!("references: [{{name: a, url: 'https://a.org/{segment}'}}]"), "");
-            assert_eq!(report.contains("seems to contain a key"), is_key, "{segment}: {report}");
+            assert!(report.contains(words) && report.contains("1 error") && !report.contains(KEY), "{report}");
         }
     }
 }

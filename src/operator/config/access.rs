@@ -20,6 +20,8 @@ pub struct Access {
     pub bearer_token_file: Option<PathBuf>,
     /// Further headers, such as the tenant of Mimir.
     pub headers: BTreeMap<String, String>,
+    /// Those with a key, each with the file that has its value.
+    pub header_files: BTreeMap<String, PathBuf>,
     /// Certificate authorities in PEM, trusted in addition to those of the system.
     pub ca_file: Option<PathBuf>,
     /// The proxy of the sink.
@@ -33,6 +35,11 @@ impl Access {
         for (name, value) in &self.headers {
             let name = HeaderName::try_from(name).map_err(|error| error.to_string())?;
             headers.insert(name, HeaderValue::try_from(value).map_err(|error| error.to_string())?);
+        }
+        for (name, file) in &self.header_files {
+            let name = HeaderName::try_from(name).map_err(|error| error.to_string())?;
+            let refuse = |why| format!("failed to read the header file {}: {why}", file.display());
+            headers.insert(name, credential_of(file, "").map_err(refuse)?);
         }
         let credential = match (&self.authorization_file, &self.bearer_token_file) {
             (Some(file), _) => Some((file, "")),

@@ -58,7 +58,8 @@ struct RawPrometheus {
 }
 
 /// The fields that every external address may have.
-pub(super) const ACCESS_FIELDS: [&str; 4] = ["authorizationFile", "bearerTokenFile", "caFile", "headers"];
+pub(super) const ACCESS_FIELDS: [&str; 5] =
+    ["authorizationFile", "bearerTokenFile", "caFile", "headers", "headerFiles"];
 
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
@@ -67,6 +68,7 @@ struct RawAccess {
     bearer_token_file: Option<PathBuf>,
     ca_file: Option<PathBuf>,
     headers: BTreeMap<String, String>,
+    header_files: BTreeMap<String, PathBuf>,
 }
 
 #[derive(Deserialize)]
@@ -213,7 +215,8 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
             own.extend(fields.remove_entry(name));
         }
     }
-    let RawAccess { authorization_file, bearer_token_file, ca_file, headers } = typed(place, Value::Object(own))?;
+    let RawAccess { authorization_file, bearer_token_file, ca_file, headers, header_files } =
+        typed(place, Value::Object(own))?;
     let files = [
         ("authorizationFile", &authorization_file),
         ("bearerTokenFile", &bearer_token_file),
@@ -222,6 +225,7 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
     for (name, file) in files {
         file.as_ref().map_or(Ok(()), |file| absolute(place, name, file))?;
     }
+    header_files.values().try_for_each(|file| absolute(place, "headerFiles", file))?;
     if authorization_file.is_some() && bearer_token_file.is_some() {
         return Err(problem(place, "write either `authorizationFile` or `bearerTokenFile`"));
     }
@@ -229,7 +233,8 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
     if headers.len() > MAX_HEADERS {
         return Err(problem(at, format!("too many headers ({}): write at most {MAX_HEADERS}", headers.len())));
     }
-    for (name, value) in &headers {
+    let of_files = header_files.keys().map(|name| (name, ""));
+    for (name, value) in headers.iter().map(|(name, value)| (name, value.as_str())).chain(of_files) {
         let shown = name.escape_debug();
         if name.eq_ignore_ascii_case("authorization") {
             return Err(problem(
@@ -246,7 +251,7 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
             return Err(problem(at, format!("`{shown}` or its value is not valid in an HTTP header")));
         }
     }
-    Ok((value, Access { authorization_file, bearer_token_file, headers, ca_file, proxy: None }))
+    Ok((value, Access { authorization_file, bearer_token_file, headers, header_files, ca_file, proxy: None }))
 }
 
 pub(super) fn absolute(place: &str, name: &str, file: &Path) -> Result<(), Problem> {

@@ -156,6 +156,9 @@ fn credentials_are_read_at_each_use() {
         let value = access.headers().unwrap().remove("authorization").unwrap();
         assert_eq!((value.to_str().unwrap(), value.is_sensitive()), (format!("Bearer {token}").as_str(), true));
     }
+    let with_key = Access { header_files: [("X-Api-Key".into(), file.clone())].into(), ..Access::default() };
+    let value = with_key.headers().unwrap().remove("x-api-key").unwrap();
+    assert_eq!((value.to_str().unwrap(), value.is_sensitive()), ("second", true));
     let authorities = Access { ca_file: Some(file), ..Access::default() }.authorities();
     assert!(authorities.unwrap_err().contains("no certificate in PEM"));
 }

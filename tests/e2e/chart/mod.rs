@@ -8,6 +8,7 @@ mod policies;
 mod recipes;
 mod released_values;
 mod rights;
+mod secrets;
 mod shards;
 
 use std::{collections::BTreeSet, fs};
@@ -306,12 +307,20 @@ fn acting_policies_need_permission_to_delete_pods() {
 
 #[test]
 #[ignore = "needs helm"]
-fn everyone_may_reach_only_health_and_metrics() {
+fn only_replicas_and_named_peers_may_connect() {
     for (profile, values) in profiles() {
         let policy = one(&manifests(&values), "NetworkPolicy");
         let ingress = policy["spec"]["ingress"].as_array().unwrap();
-        let open: Vec<_> = ingress.iter().filter(|rule| rule.get("from").is_none()).collect();
-        assert_eq!(open, [&json!({"ports": [{"protocol": "TCP", "port": "http"}]})], "{profile}");
+        assert!(ingress.iter().all(|rule| rule["from"][0].is_object()), "{profile}: {ingress:?}");
+        let labels = json!({"app.kubernetes.io/name": "mainstay", "app.kubernetes.io/instance": "mainstay",
+            "app.kubernetes.io/component": "operator"});
+        let mut peers = vec![json!({"podSelector": {"matchLabels": labels}})];
+        peers.extend(values["networkPolicy"]["allowFrom"].as_array().cloned().unwrap_or_default());
+        assert_eq!(
+            ingress[0],
+            json!({"from": peers, "ports": [{"protocol": "TCP", "port": "http"}]}),
+            "{profile}"
+        );
         for rule in policy["spec"]["egress"].as_array().unwrap() {
             assert!(rule.get("to").is_some() || rule.get("ports").is_some(), "{profile}: anywhere: {rule}");
         }

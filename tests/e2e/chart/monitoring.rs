@@ -10,11 +10,17 @@ use super::{
     objects::{named, one},
 };
 
+/// With a Prometheus that may read the metrics.
+fn monitored(mut values: Value) -> Vec<Value> {
+    values["networkPolicy"]["allowFrom"] = json!([{"podSelector": {}}]);
+    manifests(&values)
+}
+
 #[test]
 #[ignore = "needs helm"]
 fn every_alert_has_a_runbook() {
     let values = json!({"prometheusRule": {"enabled": true, "runbooks": "https://example.org/alerts/", "labels": {"release": "x"}}});
-    let all = manifests(&values);
+    let all = monitored(values);
     let rule = one(&all, "PrometheusRule");
     assert_eq!(rule["metadata"]["labels"]["release"], "x");
     let rules = rule["spec"]["groups"][0]["rules"].as_array().unwrap();
@@ -59,6 +65,11 @@ fn dashboard_is_reachable_only_for_named_pods() {
     assert_eq!(rules[1], json!({"from": [ingress], "ports": [{"protocol": "TCP", "port": "dashboard"}]}));
     let container = &one(&all, "Deployment")["spec"]["template"]["spec"]["containers"][0];
     assert!(container["args"].as_array().unwrap().ends_with(&[json!("--dashboard"), json!(":8081")]));
+    let mut values = json!({"dashboard": {"enabled": true}, "networkPolicy": {"enabled": false}});
+    assert!(template("mainstay", NAMESPACE, &values).unwrap_err().contains("dashboard.allowFrom"));
+    values["dashboard"]["allowFrom"] = json!([ingress]);
+    let alone = &one(&manifests(&values), "NetworkPolicy")["spec"];
+    assert_eq!((&alone["policyTypes"], &alone["ingress"][1]), (&json!(["Ingress"]), &rules[1]));
     let plain = manifests(&json!({}));
     assert!(!plain.iter().any(|object| object.to_string().contains("8081")), "off by default");
 }
@@ -66,6 +77,6 @@ fn dashboard_is_reachable_only_for_named_pods() {
 #[test]
 #[ignore = "needs helm"]
 fn alert_has_no_link_without_an_address_of_the_runbooks() {
-    let rules = one(&manifests(&json!({"prometheusRule": {"enabled": true}})), "PrometheusRule").to_string();
+    let rules = one(&monitored(json!({"prometheusRule": {"enabled": true}})), "PrometheusRule").to_string();
     assert!(!rules.contains("runbook_url") && rules.contains(r#""runbook":"docs/alerts/MainstayDown.md""#));
 }

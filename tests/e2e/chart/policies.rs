@@ -1,6 +1,6 @@
 //! Tests of the chart's admission policies.
 
-use mainstay_test_support::chart::manifests;
+use mainstay_test_support::chart::{manifests, workload_values};
 use serde_json::{Value, json};
 
 use crate::chart::objects::{named, text};
@@ -26,7 +26,7 @@ fn approval_policy_is_bound_and_has_the_schema() {
 #[ignore = "needs helm"]
 fn job_policy_exists_only_if_jobs_are_enabled() {
     let name = "mainstay-system.mainstay-jobs";
-    let all = manifests(&json!({"jobs": {"enabled": true}}));
+    let all = manifests(&workload_values());
     assert_eq!(named(&all, "ValidatingAdmissionPolicy", name)["spec"]["failurePolicy"], "Fail");
     let binding = named(&all, "ValidatingAdmissionPolicyBinding", name);
     assert_eq!(binding["spec"]["validationActions"], json!(["Deny"]));

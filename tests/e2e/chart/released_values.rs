@@ -2,7 +2,7 @@
 
 use std::{fs, process::Command};
 
-use mainstay_test_support::chart::{NAMESPACE, render, render_chart};
+use mainstay_test_support::chart::{NAMESPACE, render, render_chart, workload_values};
 use serde_json::{Value, json};
 
 use crate::chart::CHART;
@@ -19,14 +19,29 @@ const RELEASES: [(&str, &str); 5] = [
 #[ignore = "needs helm"]
 fn reused_values_of_each_release_give_the_objects_of_a_new_installation() {
     let on = json!({"enabled": true});
-    let later_features = json!({"grafana": on, "prometheusRule": on, "logs": on, "resync": on, "standby": on,
-        "jobs": on, "upgrade": on, "move": on, "failover": on,
-        "dashboard": {"enabled": true, "allowFrom": [{"podSelector": {}}]}, "shards": ["east"]});
+    let (bounded, peers) = (workload_values(), json!([{"podSelector": {}}]));
+    let later_features = json!({"grafana": on, "prometheusRule": on, "logs": on, "resync": on, "standby": bounded["standby"],
+        "jobs": bounded["jobs"], "upgrade": {"enabled": true, "sameRepository": true}, "move": on, "failover": on,
+        "networkPolicy": {"allowFrom": peers}, "dashboard": {"enabled": true, "allowFrom": peers}, "shards": ["east"]});
     for (release, defaults) in RELEASES {
         let folder = tempfile::tempdir().unwrap();
         assert!(Command::new("cp").args(["-r", CHART]).arg(folder.path()).status().unwrap().success());
         let chart = folder.path().join("mainstay");
         fs::write(chart.join("values.yaml"), defaults).unwrap();
+        // What a release has left open is closed, or the upgrade fails and names the value to set.
+        for (switch, value) in [
+            ("jobs", "jobs.images"),
+            ("standby", "standby.workloads"),
+            ("serviceMonitor", "networkPolicy.allowFrom"),
+            ("upgrade", "upgrade.sameRepository"),
+        ] {
+            match render_chart(&chart, "mainstay", NAMESPACE, &json!({switch: on, "logs": on}), &[]) {
+                Ok(all) => {
+                    assert!(switch == "upgrade" && json!(all).to_string().contains("same repository, or of one"))
+                }
+                Err(refusal) => assert!(refusal.contains(value), "{release}: {refusal}"),
+            }
+        }
         for values in [json!({}), later_features.clone()] {
             let reused: Vec<Value> = render_chart(&chart, "mainstay", NAMESPACE, &values, &[]).unwrap();
             let new = render("mainstay", NAMESPACE, &values, &[]).unwrap();

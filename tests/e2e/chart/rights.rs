@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, fs};
 
 use mainstay_core::plan::steps::Right;
 use mainstay_test_support::{
-    chart::{NAMESPACE, manifests, profiles, repair_values, template},
+    chart::{NAMESPACE, manifests, profiles, repair_values, template, workload_values},
     repository,
 };
 use serde_json::{Value, json};
@@ -110,7 +110,7 @@ fn workloads_can_be_scaled_only_if_enabled_and_never_changed() {
     };
     assert_eq!(writes(json!({})), Vec::<String>::new());
     assert_eq!(
-        writes(json!({"standby": {"enabled": true}, "namespaces": ["cosmos"]})),
+        writes(json!({"standby": workload_values()["standby"], "namespaces": ["cosmos"]})),
         ["cosmos: update deployments.apps/scale", "cosmos: update statefulsets.apps/scale"]
     );
 }
@@ -126,7 +126,7 @@ fn jobs_can_be_created_only_if_enabled() {
             .collect()
     };
     assert_eq!(on_batch(json!({})), Vec::<String>::new());
-    let enabled = on_batch(json!({"jobs": {"enabled": true}, "namespaces": ["cosmos"]}));
+    let enabled = on_batch(json!({"jobs": workload_values()["jobs"], "namespaces": ["cosmos"]}));
     assert_eq!(
         enabled,
         [
@@ -223,6 +223,13 @@ fn repair_without_its_bounds_is_refused() {
             json!({"jobs": {"enabled": true, "secrets": ["cosmos/bucket"]}}),
             "both jobs.serviceAccounts and jobs.images",
         ),
+        (json!({"jobs": {"enabled": true}}), "both jobs.serviceAccounts and jobs.images"),
+        (json!({"jobs": {"enabled": true, "unbounded": true, "images": ["a"]}}), "remove either"),
+        (json!({"standby": {"enabled": true}}), "needs standby.workloads"),
+        (
+            json!({"upgrade": {"enabled": true, "sameRepository": false}, "logs": {"enabled": true}}),
+            "set it to true",
+        ),
         (without_admission, "admission.enabled"),
         (json!({"upgrade": {"enabled": true}}), "logs.enabled"),
         (
@@ -250,11 +257,7 @@ fn permission_without_its_bounds_has_a_warning() {
         "upgrade": {"enabled": true, "sameRepository": true}});
     assert!(!has_warning(&json!({}), "") && !has_warning(&bounded, ""));
     assert!(has_warning(&json!({"admission": {"enabled": false}}), "set admission.enabled"));
-    for name in ["jobs", "standby", "upgrade"] {
-        let mut values = bounded.clone();
-        values[name] = json!({"enabled": true});
-        assert!(has_warning(&values, &format!("set {name}.")), "{name}");
-    }
+    assert!(has_warning(&json!({"jobs": {"enabled": true, "unbounded": true}}), "replace jobs.unbounded"));
 }
 
 #[test]

@@ -47,7 +47,8 @@ pub fn jobs(scenario: &Scenario, cron_job: &str) -> Vec<Value> {
 #[test]
 #[ignore = "needs the local cluster"]
 fn job_runs_once_on_the_home_of_its_target_and_its_failure_is_reported() {
-    let scenario = Scenario::with("jobs", &["--validators", "1"], &["--set", "jobs.enabled=true"]);
+    let scenario =
+        Scenario::with("jobs", &["--validators", "1"], &["--set", "jobs.enabled=true,jobs.unbounded=true"]);
     cron_job(&scenario, "resync", &["crds", "--out", "/home/node/resynced"]);
     cron_job(&scenario, "broken", &["check", "/nowhere"]);
     let enforce = |cron_job: &str| {

@@ -79,8 +79,9 @@ fn needed(line: &Value, granted: &BTreeSet<Grant>) -> Option<Grant> {
 fn granted() -> BTreeSet<Grant> {
     let mut values = render::repair_values();
     (values["namespaces"], values["rotation"]) = (json!(["watched"]), json!({"readinessGate": true}));
-    for switch in ["jobs", "failover", "standby"] {
-        values[switch] = json!({"enabled": true});
+    values["failover"] = json!({"enabled": true});
+    for switch in ["jobs", "standby"] {
+        values[switch] = render::workload_values()[switch].take();
     }
     grants(&render::manifests(&values)).into_iter().map(in_general).collect()
 }

@@ -27,7 +27,7 @@ struct Handover {
 
 impl Handover {
     async fn start(handover: &Value, object: &Value) -> Self {
-        let values = json!({"failover": {"enabled": true}, "jobs": {"enabled": true}});
+        let values = json!({"failover": {"enabled": true}, "jobs": {"enabled": true, "unbounded": true}});
         let example = Example::install_for_operator(&values).await;
         install_admission_policies(&example.server, &values, &["-rotation", "-jobs", "-handover", "-endpoints"])
             .await;

@@ -21,7 +21,7 @@ async fn permission_without_bounds_is_a_condition_until_it_has_them() {
     let admin = &server.client;
     install(admin).await;
     let path = path_of(&create(admin, &network()).await);
-    let all = manifests(&json!({"jobs": {"enabled": true}}));
+    let all = manifests(&json!({"jobs": {"enabled": true, "unbounded": true}}));
     let deployment = all.iter().find(|object| object["kind"] == "Deployment").unwrap();
     let variables = deployment["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
     let warning = &variables.iter().find(|variable| variable["name"] == "MAINSTAY_UNBOUNDED").unwrap()["value"];

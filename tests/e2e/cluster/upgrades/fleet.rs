@@ -31,7 +31,9 @@ impl Fleet {
     pub fn start(name: &str, validators: usize, full_nodes: usize) -> Self {
         let sink = Sink::listen();
         let shape = [format!("--validators={validators}"), format!("--full-nodes={full_nodes}")];
-        let upgrade = format!("upgrade={}", json!({"enabled": true, "images": [FIRST, NEXT, BROKEN, MISSING]}));
+        let upgrade = json!({"enabled": true, "images": [FIRST, NEXT, BROKEN, MISSING],
+            "formerRepositories": ["mainstay.test/wasmd", "127.0.0.1:1/wasmd"]});
+        let upgrade = format!("upgrade={upgrade}");
         let helm = ["--set", "replicas=1,logs.enabled=true", "--set-json", &upgrade, "--set-json", &sink.values()];
         let scenario = Scenario::with(name, &["--kind=wasmd", "--block-time=2000", &shape[0], &shape[1]], &helm);
         Self::of(scenario, sink, validators, full_nodes)

@@ -67,7 +67,8 @@ async fn job_has_only_listed_accounts_images_secrets_and_claims() {
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn job_without_bounds_is_accepted_outside_of_kube_system() {
-    let (_server, own) = install(&json!({"jobs": {"enabled": true}}), &["-jobs", "-kube-system"]).await;
+    let (_server, own) =
+        install(&json!({"jobs": {"enabled": true, "unbounded": true}}), &["-jobs", "-kube-system"]).await;
     let any = job(&json!({"volumes": [{"name": "v", "secret": {"secretName": "any"}}]}));
     let mut endless = any.clone();
     endless["spec"]["activeDeadlineSeconds"].take();

@@ -1,5 +1,6 @@
 //! What the chart's admission policies accept, and from whom.
 
+mod authors;
 mod failover_groups;
 mod fence;
 mod jobs;

@@ -94,7 +94,9 @@ async fn only_a_terminating_pod_that_is_no_signer_is_deleted_by_force() {
 #[tokio::test]
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn only_a_listed_image_is_set_or_pulled_and_a_pulled_one_cannot_run() {
-    let (server, own) = install(&repair_values(), &["-images", "-rotation", "-pulls"]).await;
+    let mut values = repair_values();
+    values["upgrade"]["formerRepositories"] = json!(["i", "gaia"]);
+    let (server, own) = install(&values, &["-images", "-rotation", "-pulls"]).await;
     let mut node = pod("node-0", &json!({}));
     node["spec"]["initContainers"] = json!([{"name": "init", "image": "i"}]);
     node["spec"]["volumes"] = json!([{"name": "keys", "emptyDir": {}}]);
@@ -140,10 +142,7 @@ async fn only_a_listed_image_is_set_or_pulled_and_a_pulled_one_cannot_run() {
 #[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
 async fn listed_image_replaces_only_one_of_its_own_or_a_former_repository() {
     let mut values = repair_values();
-    merge(
-        &mut values["upgrade"],
-        &json!({"sameRepository": true, "formerRepositories": ["old.example.org:5000/hub"]}),
-    );
+    merge(&mut values["upgrade"], &json!({"formerRepositories": ["old.example.org:5000/hub"]}));
     values["containerRestart"] = json!({"enabled": true});
     let (server, own) = install(&values, &["-images", "-rotation", "-pulls"]).await;
     let (pinned, refused) = (format!("gaia@sha256:{}", "a".repeat(64)), "only an image of the same repository");

@@ -1,7 +1,7 @@
 //! The bounds of `grow`, `memory` and `resync`, with Mainstay's own token at a real API server.
 
 use mainstay_test_support::{
-    chart::repair_values,
+    chart::{repair_values, workload_values},
     requests::{JSON, MERGE, create, dry_run, patch, path_of, send, wait_for_rejection},
     wait::eventually,
 };
@@ -169,7 +169,7 @@ async fn users_need_the_rights_that_mainstay_would_use_for_them() {
         wait_for_rejection(words, async || dry_run(&user, object).await).await;
     }
     let mut values = repair_values();
-    (values["jobs"], values["standby"]) = (json!({"enabled": true}), json!({"enabled": true}));
+    (values["jobs"], values["standby"]) = (workload_values()["jobs"].take(), workload_values()["standby"].take());
     let chart = server.chart_manifests(&values);
     let author = chart.iter().find(|object| object["metadata"]["name"] == "mainstay-system.mainstay-author");
     grant_to_all(admin, "repairs", author.expect("the role for authors")["rules"].clone()).await;

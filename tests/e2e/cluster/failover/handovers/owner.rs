@@ -17,7 +17,7 @@ use crate::cluster::sink::Sink;
 #[ignore = "needs the local cluster of two nodes"]
 fn handover_job_moves_a_validator_and_its_failure_blocks_failover() {
     let sink = Sink::listen();
-    let helm = ["--set", "jobs.enabled=true", "--set-json", &sink.values()];
+    let helm = ["--set", "jobs.enabled=true,jobs.unbounded=true", "--set-json", &sink.values()];
     let watch = Watch::over("e2e-owned");
     let group = Group::shaped("owned", "job", &helm, Shape::Owned, prepare);
     let cron_job = group.filled(include_str!("job.yaml")).replace("@namespace", &group.scenario.namespace);
