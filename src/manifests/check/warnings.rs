@@ -364,7 +364,7 @@ mod tests {
             ),
         ] {
             let report = check_network(&format!("references: [{{name: a, {addresses}}}]"), "");
-            assert!(report.contains(words) && report.contains("1 error") && !report.contains(KEY), "{report}");
+            assert!(report.contains(words) && report.contains("1 finding") && !report.contains(KEY), "{report}");
         }
     }
 }
