@@ -58,6 +58,7 @@ struct Want {
     combine: Option<Combine>,
     how: How,
     own: Option<Own>,
+    unless: Option<&'static str>,
 }
 
 /// The role of a metric for a want.
@@ -69,6 +70,8 @@ enum Part {
     Whole,
     /// The identity of the polled node.
     Identity,
+    /// The flag that leaves out the series of a chain.
+    Unless,
 }
 
 /// A value or a reason for each signal.
@@ -104,6 +107,8 @@ struct Found {
     about: Vec<u64>,
     /// For each series of a relayer, its chain and its channel.
     paths: Vec<[Option<String>; 2]>,
+    /// Hashes of the chains whose series are left out.
+    flagged_chains: Vec<u64>,
     /// The lowest balance of each wallet.
     wallets: BTreeMap<String, f64>,
     /// For each file system, a hash of its device; and that of the machine's own disk.
@@ -129,6 +134,7 @@ impl Extract {
                 How::AsIs
             },
             own: None,
+            unless: None,
         });
         let text = |(name, value): &(&str, &str)| ((*name).to_owned(), (*value).to_owned());
         let known = reads.map_or(&[][..], known).iter().map(|metric| Want {
@@ -142,6 +148,7 @@ impl Extract {
                 || (reads, metric.signal) == (Some(Exporter::Chainlink), Signal::Mempool),
             how: metric.how,
             own: metric.own,
+            unless: metric.unless,
         });
         let wants: Vec<Want> = own.chain(known).collect();
         let mut by_name = HashMap::<String, Vec<(usize, Part)>>::new();
@@ -152,6 +159,9 @@ impl Extract {
             }
             if let Some(own) = want.own {
                 by_name.entry(own.identity.to_owned()).or_default().push((index, Part::Identity));
+            }
+            if let Some(flag) = want.unless {
+                by_name.entry(flag.to_owned()).or_default().push((index, Part::Unless));
             }
         }
         let mut filter = Box::new([0; 64]);
@@ -223,6 +233,11 @@ impl Page<'_> {
                 self.found[*index].identities.extend(named(own.identity_label));
                 continue;
             }
+            if *part == Part::Unless {
+                let flagged = &mut self.found[*index].flagged_chains;
+                flagged.extend(named("chain").filter(|_| series.value() > 0.0 && flagged.len() < MOST_SERIES));
+                continue;
+            }
             let carries =
                 |(label, value): &(String, String)| series.labels.get(label).is_some_and(|is| is == *value);
             let excluded =
@@ -285,6 +300,7 @@ impl Page<'_> {
                 found.error = Some("series of several chains: select one by labels".into());
             }
             found.leave_volumes();
+            found.drop_flagged_chains();
             if found.series.is_empty() && found.error.is_none() {
                 continue;
             }
@@ -371,6 +387,15 @@ impl Found {
             let mut devices = self.devices.iter();
             self.series.retain(|_| devices.next() != Some(&Some(machine)));
         }
+    }
+
+    fn drop_flagged_chains(&mut self) {
+        if self.flagged_chains.is_empty() {
+            return;
+        }
+        let is_flagged = |chain: &String| self.flagged_chains.contains(&hash(chain));
+        let all = std::mem::take(&mut self.series).into_iter().zip(std::mem::take(&mut self.paths));
+        (self.series, self.paths) = all.filter(|(_, [chain, _])| !chain.as_ref().is_some_and(is_flagged)).unzip();
     }
 
     /// Keeps only the series of the polled node.

@@ -1,6 +1,6 @@
 //! PURE. Reads `eth_syncing`: whether a node syncs, and its progress.
 //!
-//! Formats from the source of geth 1.16 (`interfaces.go`, `internal/ethapi/api.go`), reth 1.x
+//! Formats from the source of geth 1.17 (`interfaces.go`, `internal/ethapi/api.go`), reth 1.x
 //! (`rpc-eth-api/src/helpers/spec.rs`) and Erigon (`rpc/jsonrpc/eth_system.go`).
 
 use std::collections::BTreeMap;
@@ -9,6 +9,17 @@ use serde::Deserialize;
 use serde_json::Value as Json;
 
 use super::number;
+
+/// Parts of the names of numbers that change without any progress of the sync.
+#[rustfmt::skip]
+const NO_PROGRESS: &[&str] = &[
+    // The extent of the work, which grows with the chain.
+    "starting", "highest", "known", "total", "target", "max",
+    // Queues, which may shrink by as much as another number grows, and indexes, which geth builds in the background.
+    "healing", "pending", "index",
+    // What Nitro hears of from its feed and from L1.
+    "msgcount", "batch", "broadcaster", "l1block",
+];
 
 /// `eth_syncing` is `false`, or an object whose fields differ from client to client.
 #[derive(Debug, Deserialize)]
@@ -44,14 +55,13 @@ impl Syncing {
         object.get("highestBlock").and_then(number::whole).filter(|_| self.holds())
     }
 
-    /// The sum of the numbers that count the node's own work; `None` without any. The starting block and the network's
-    /// head are no progress.
+    /// The sum of the numbers that count the node's own work; `None` without any. Releases add phases with numbers of their
+    /// own, so every number counts that is not known to be another thing.
     pub fn progress(&self) -> Option<u64> {
         let Self::Object(object) = self else { return None };
         let own = |name: &str| {
-            ["currentBlock", "pulledStates", "messageOfLastBlock"].contains(&name)
-                || name.starts_with("synced")
-                || name.starts_with("healed")
+            let name = name.to_lowercase();
+            !NO_PROGRESS.iter().any(|word| name.contains(word))
         };
         let numbers = object.iter().filter(|(name, _)| own(name)).map(|(_, value)| value);
         // `block` in reth, `block_number` in Erigon, next to the stage's name.
@@ -101,6 +111,24 @@ mod tests {
         assert_eq!(geth("0x3", "0x64"), (true, Some(12)));
         assert_ne!(geth("0x4", "0x64").1, geth("0x3", "0x64").1);
         assert_eq!(geth("0x3", "0x65").1, geth("0x3", "0x64").1);
+    }
+
+    #[test]
+    fn any_number_is_progress_unless_it_follows_the_network() {
+        let progress = |name: &str, number: u8| {
+            syncing(&format!(
+                r#"{{"currentBlock":"0x7","highestBlock":"0x64","other":{{}},"{name}":"{number:#x}"}}"#
+            ))
+            .1
+        };
+        for name in ["trieGenProgress", "syncedAccessLists", "phaseOfALaterRelease"] {
+            assert_ne!(progress(name, 1), progress(name, 2), "{name}");
+        }
+        for name in
+            ["totalAccessLists", "knownStates", "batchSeen", "lastL1BlockNum", "msgCount", "stateIndexRemaining"]
+        {
+            assert_eq!(progress(name, 1), progress(name, 2), "{name}");
+        }
     }
 
     #[test]

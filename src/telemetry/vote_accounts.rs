@@ -43,6 +43,9 @@ pub(crate) struct VoteAccount {
     pub last_vote: u64,
     #[serde(rename = "activatedStake", default)]
     pub stake: u64,
+    /// Whether it may vote in this epoch.
+    #[serde(rename = "epochVoteAccount")]
+    is_admitted: Option<bool>,
     /// For the last epochs: its number, and all credits at its end and at its start.
     #[serde(rename = "epochCredits", default)]
     credits: Vec<[u64; 3]>,
@@ -178,7 +181,8 @@ impl VoteReader {
         // A vote that any node has shown stays known, unless the cluster has started again below it.
         let known = self.accounts.get(&own.identity).and_then(Option::as_ref).map(|(_, vote)| vote.slot);
         let known = known.filter(|known| *known <= slot.saturating_add(VOTE_LANDS_WITHIN));
-        LastVote { slot: own.last_vote.max(known.unwrap_or(0)), earned, stopped_stake: 0 }
+        let is_left_out = own.is_admitted == Some(false);
+        LastVote { slot: own.last_vote.max(known.unwrap_or(0)), earned, stopped_stake: 0, is_left_out }
     }
 
     /// A typical validator that has stopped shows nothing.

@@ -145,18 +145,19 @@ fn known_metrics() -> String {
     let mut text =
         "# Known metrics\n\nGenerated from the code. `scrape: {reads: …}` reads these metrics as standard \
                     signals. If several lines have the same\nsignal, the first metric that exists counts. \
-                    `custom/sync_progress` is the sum of all existing ones.\n"
+                    `custom/sync_progress` and `custom/start_progress` are the sums of all existing ones.\n"
             .to_owned();
     for exporter in EXPORTERS {
         let _ = write!(
             text,
             "\n## {exporter:?}\n\n| signal | metric | labels | several series | meaning |\n|---|---|---|---|---|\n"
         );
-        for Metric { signal, name, labels, without, combine, how, own } in known(exporter) {
+        for Metric { signal, name, labels, without, combine, how, own, unless } in known(exporter) {
             let mut labels: Vec<_> =
                 labels.iter().map(|(label, value)| format!("`{label}=\"{value}\"`")).collect();
             labels.extend(without.iter().map(|(label, values)| format!("`{label}!~\"{}\"`", values.join("\\|"))));
             labels.extend(own.map(|own| format!("`{}` as in `{}`", own.label, own.identity)));
+            labels.extend(unless.map(|flag| format!("`chain` without `{flag}`")));
             let how = match how {
                 How::AsIs => "the value".to_owned(),
                 How::DividedBy(divisor) => format!("divided by {divisor}"),

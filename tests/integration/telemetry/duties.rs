@@ -41,7 +41,8 @@ fn solana(accounts: &'static [(&str, u64, u64)]) -> (Endpoint, Arc<AtomicU64>) {
         let wanted = &call["params"][0]["votePubkey"];
         counter.fetch_add(wanted.is_null().into(), Ordering::Relaxed);
         let all = accounts.iter().map(|(of, vote, stake)| {
-            json!({"votePubkey": format!("{of}{stake}"), "nodePubkey": of, "lastVote": vote, "activatedStake": stake})
+            json!({"votePubkey": format!("{of}{stake}"), "nodePubkey": of, "lastVote": vote, "activatedStake": stake,
+                "epochVoteAccount": *of != "poor"})
         });
         let (current, delinquent): (Vec<_>, Vec<_>) = all
             .filter(|of| wanted.is_null() || of["votePubkey"] == *wanted)
@@ -57,7 +58,7 @@ async fn vote_account_is_found_by_its_identity_and_the_list_is_read_once_in_ten_
     let mut reader = VoteReader::default();
     for second in (0..600).step_by(50) {
         let read = reader.read(&node, &["own".into(), "spare".into()], Mono(second * 1000)).await.unwrap();
-        assert_eq!(read.votes, [("own".into(), LastVote { slot: 9_999, stopped_stake: 0, earned: None })].into());
+        assert_eq!(read.votes, [("own".into(), LastVote { slot: 9_999, ..LastVote::default() })].into());
     }
     assert_eq!(lists.load(Ordering::Relaxed), 1);
 }
@@ -72,7 +73,14 @@ async fn only_foreign_stake_that_stopped_in_the_same_incident_counts() {
         ("well", 9_999, 63),
     ]);
     let read = VoteReader::default().read(&node, &["own".into()], Mono(0)).await.unwrap();
-    assert_eq!(read.votes["own"], LastVote { slot: 9_000, stopped_stake: 7, earned: None });
+    assert_eq!(read.votes["own"], LastVote { slot: 9_000, stopped_stake: 7, ..LastVote::default() });
+}
+
+#[tokio::test]
+async fn vote_account_that_is_left_out_of_the_epoch_is_marked() {
+    let (node, _) = solana(&[("poor", 9_000, 10), ("well", 9_999, 90)]);
+    let read = VoteReader::default().read(&node, &["poor".into(), "well".into()], Mono(0)).await.unwrap();
+    assert_eq!(["poor", "well"].map(|of| read.votes[of].is_left_out), [true, false]);
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@
 
 use mainstay_core::{
     policy::SYNC_PROGRESS,
-    signal::{Mono, Poll, Position, Signal, Value, Wall},
+    signal::{Mono, Poll, Position, Signal, Value, Wall, metrics::START_PROGRESS},
 };
 use mainstay_resources::policy::Exporter;
 use mainstay_telemetry::{PageParser, exposition::Format};
@@ -189,6 +189,47 @@ fn first_sync_progress_is_read_from_metrics() {
     assert_eq!(progress("sync{stage=\"headers\"} 9\nsync{stage=\"execution\"} 4\n"), Some(Value::Whole(13)));
     let blocks = "tendermint_state_block_processing_time_count{chain_id=\"hub\"} 12\n".to_owned();
     assert_eq!(known(&last(Exporter::CometBFT, &[blocks]), SYNC_PROGRESS), Some(Value::Whole(12)));
+}
+
+#[test]
+fn every_phase_of_snap_2_shows_progress() {
+    for name in ["p2p_ingress_snap_2_0x01", "eth_protocols_snap_sync_generation"] {
+        let page = format!("chain_head_block 0\nchain_head_header 70\n{name} 3\n");
+        assert_eq!(known(&last(Exporter::EthereumExecution, &[page]), SYNC_PROGRESS), Some(Value::Whole(73)));
+    }
+}
+
+#[test]
+fn only_the_queries_of_a_scan_show_that_hermes_starts() {
+    let queries = |kind: &str| format!("queries_total{{chain=\"a\",query_type=\"query_{kind}\"}} 5\n");
+    let page = ["client_connections", "channel", "client_state", "latest_height"].map(queries).concat();
+    assert_eq!(known(&last(Exporter::Hermes, &[page]), START_PROGRESS), Some(Value::Whole(10)));
+}
+
+#[test]
+fn ended_loops_of_a_chain_that_hyperlane_reads_from_a_scraper_do_not_count() {
+    for (flags, age) in [([0, 0], 900), ([1, 0], 5), ([0, 1], 900), ([1, 1], 0)] {
+        let chain = |name: &str, age: u64, flag: u8| {
+            format!(
+                "hyperlane_contract_sync_liveness{{chain=\"{name}\"}} {}\nhyperlane_block_height{{chain=\"{name}\"}} 7\n\
+                 hyperlane_relayer_scraper_websocket_authority{{chain=\"{name}\"}} {flag}\n",
+                1_766_000_000 - age
+            )
+        };
+        let poll = last(Exporter::Hyperlane, &[chain("a", 900, flags[0]) + &chain("b", 5, flags[1])]);
+        assert_eq!(known(&poll, Signal::RelayEventsAge), Some(Value::of_millis(age * 1_000)), "{flags:?}");
+    }
+}
+
+#[test]
+fn vero_that_stops_for_a_slashing_has_a_slashed_key() {
+    for flag in [0, 1] {
+        let page = format!("validator_status{{status=\"active\"}} 9\nslashing_detected {flag}.0\n");
+        assert_eq!(
+            known(&last(Exporter::EthereumValidator, &[page]), Signal::Tombstoned),
+            Some(Value::Whole(flag))
+        );
+    }
 }
 
 fn read(reads: Exporter, page: &str, signal: Signal) -> Option<String> {

@@ -23,6 +23,11 @@ const FEWEST_CREDITS: u64 = 75;
 const STOPPED_WITH_MANY: MissingWork = MissingWork::unexplained(
     "it has stopped voting, and so has at least 5% of the stake: see the announcements of the cluster",
 );
+/// Agave 4.5.2 leaves out an account that cannot pay the fee (`runtime/src/bank.rs`).
+const LEFT_OUT: MissingWork = MissingWork::new(
+    crate::cause::Cause::Key,
+    "its vote account is left out of this epoch, as happens to one that cannot pay the admission fee",
+);
 const EARNS_LITTLE: MissingWork = MissingWork::new(
     crate::cause::Cause::Stalled,
     "it votes, and earns less than three quarters of the usual credits",
@@ -45,6 +50,8 @@ pub struct LastVote {
     pub stopped_stake: u64,
     /// Its recent vote credits in percent of those of a typical validator.
     pub earned: Option<u64>,
+    /// Whether its account has stake, and is not among those of this epoch.
+    pub is_left_out: bool,
 }
 
 impl Policy {
@@ -106,15 +113,19 @@ impl Fleet {
                 slots.max(if vote.is_some_and(|vote| vote.earned == Some(0)) { 60_000 / SOLANA_SLOT } else { 0 });
             let (age, misses) = (slots.saturating_mul(slot_time), slots > VOTE_LANDS_WITHIN);
             (key.is_shared, key.is_unstaked) = (shared.contains(&key.address), vote.is_none());
-            let misses_with_many = misses && vote.is_some_and(|vote| vote.stopped_stake >= SHARED_FROM);
-            key.unsigned_for = if misses && !misses_with_many { age } else { 0 };
+            // No restart ends these misses.
+            let other_cause = vote.filter(|_| misses).and_then(|vote| {
+                let with_many = (vote.stopped_stake >= SHARED_FROM).then_some(STOPPED_WITH_MANY);
+                vote.is_left_out.then_some(LEFT_OUT).or(with_many)
+            });
+            key.unsigned_for = if misses && other_cause.is_none() { age } else { 0 };
             let earns_little = vote.and_then(|vote| vote.earned).is_some_and(|percent| percent < FEWEST_CREDITS);
-            key.doubt = misses_with_many.then_some(STOPPED_WITH_MANY).or(earns_little.then_some(EARNS_LITTLE));
+            key.doubt = other_cause.or(earns_little.then_some(EARNS_LITTLE));
             // A vote that is only late may be so for the whole cluster.
             let proof = if misses { Proof::Proven } else { Proof::Unproven };
             let miss = Span { proof, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
             let is_late = misses || slots > read.usual_delay + SLOTS_OF_A_LEADER;
-            key.miss = (is_late && !misses_with_many).then_some(miss);
+            key.miss = (is_late && other_cause.is_none()).then_some(miss);
             key.last_signed_at = Mono(now.0.saturating_sub(age));
             key.signed_at = (!misses).then_some(key.last_signed_at);
         }

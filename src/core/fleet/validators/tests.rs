@@ -60,8 +60,7 @@ impl Validators {
         for _ in 0..seconds / 10 {
             let slot = self.now.0 / 400;
             self.poll(Some(identity), &[(Signal::Head, slot), (Signal::Syncing, syncing.into())]);
-            let votes =
-                [("staked".into(), LastVote { earned: None, slot: slot - behind, stopped_stake: 0 })].into();
+            let votes = [("staked".into(), LastVote { slot: slot - behind, ..LastVote::default() })].into();
             self.fleet.file_votes(&self.key, &LastVotes { slot, usual_delay: 8, votes }, self.now).unwrap();
         }
         self.facts()
@@ -125,6 +124,24 @@ fn validator_that_comes_back_with_a_spare_identity_is_down_until_its_own_votes()
     assert_eq!(validator.vote(100, "spare", 500, false).health.kind, HealthState::Unhealthy);
     validator.vote(30, "spare", 1, false);
     assert_eq!(validator.vote(200, "spare", 500, false).health.kind, HealthState::Healthy, "it is a standby now");
+}
+
+#[test]
+fn validator_whose_account_is_left_out_of_the_epoch_is_down_and_needs_no_step() {
+    let mut validator = Validators::of_solana();
+    validator.vote(30, "staked", 1, false);
+    let last = LastVote { slot: validator.now.0 / 400, is_left_out: true, ..LastVote::default() };
+    for _ in 0..30 {
+        let slot = validator.now.0 / 400 + 25;
+        validator.poll(Some("staked"), &[(Signal::Head, slot), (Signal::Syncing, 0)]);
+        let votes = LastVotes { slot, usual_delay: 8, votes: [("staked".into(), last)].into() };
+        validator.fleet.file_votes(&validator.key, &votes, validator.now).unwrap();
+    }
+    let snapshot = validator.fleet.snapshot(&validator.key, validator.now, Server(0)).unwrap();
+    let now = crate::signal::Now { mono: validator.now, wall: crate::signal::Wall(0), server: Server(0) };
+    let found = validator.fleet.find_diagnosis(&snapshot.policy, &snapshot.targets[0], now).unwrap();
+    assert_eq!(snapshot.targets[0].facts.health.kind, HealthState::Unknown);
+    assert!(found.lasting && found.own_advice.starts_with("fund its vote account"), "{found:?}");
 }
 
 #[test]

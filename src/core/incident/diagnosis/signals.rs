@@ -213,6 +213,13 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
             let diagnosis = Diagnosis::new(cause, what);
             return match case.policy.role {
                 Role::Oracle => diagnosis.with_advice(ORACLE_ADVICE),
+                Role::Validator
+                    if (cause, case.policy.family) == (Cause::Key, mainstay_resources::Family::Solana) =>
+                {
+                    diagnosis.with_advice(
+                        "fund its vote account, so that it can pay the admission fee of the next epoch",
+                    )
+                }
                 Role::Validator => {
                     diagnosis.with_advice("check the latency of its signer, its peers and its disk, and its clock")
                 }

@@ -31,6 +31,13 @@ pub(super) const EXECUTION: &[Metric] = &[
     Metric::progress("p2p_ingress_snap_1_0x03"),
     Metric::progress("p2p_ingress_snap_1_0x05"),
     Metric::progress("p2p_ingress_snap_1_0x07"),
+    // geth 1.17.12 with snap/2 gets access lists instead of trie nodes, and builds its trie in the end, which it begins
+    // again after a restart (`eth/protocols/snap/metrics.go`).
+    Metric::progress("p2p_ingress_snap_2_0x01"),
+    Metric::progress("p2p_ingress_snap_2_0x03"),
+    Metric::progress("p2p_ingress_snap_2_0x05"),
+    Metric::progress("eth_protocols_snap_sync_catchup_bal_fetched"),
+    Metric::progress("eth_protocols_snap_sync_generation"),
     // reth: a height per stage, and the progress of a stage within an unfinished range.
     Metric::progress("reth_sync_checkpoint"),
     Metric::progress("reth_sync_entities_processed"),
@@ -103,6 +110,8 @@ pub(super) const VALIDATOR: &[Metric] = &[
     Metric::new(Signal::LastSignedAge, "validator_last_attested_slot").by(Combine::Min).how(How::Unchanged),
     // Prysm: 3 active, 5 slashing. A slashed key ends as 6, like one that exited by choice.
     Metric::new(Signal::Tombstoned, "validator_statuses").by(Combine::Max).how(How::Was(5)),
+    // Vero 1.5 then stops all duties on purpose, and does so again after a restart.
+    Metric::new(Signal::Tombstoned, "slashing_detected").by(Combine::Max).how(How::IsNot(0)),
     // Lighthouse: beacon nodes that the client can use.
     Metric::new(Signal::Peers, "vc_beacon_nodes_available_count"),
     // Lodestar reports only whether it can use any: 0 ready, 1 syncing, 2 error.

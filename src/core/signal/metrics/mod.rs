@@ -27,6 +27,8 @@ pub const FAILING_CHECKS: Signal = custom("custom/failing_checks");
 /// The progress of a node's sync: accounts, trie nodes and blocks of every stage, summed. The sum has no meaning of its own;
 /// a change shows that the sync makes progress.
 pub const SYNC_PROGRESS: Signal = custom("custom/sync_progress");
+/// The same for the start of a process of any role. It counts only until the process has worked.
+pub const START_PROGRESS: Signal = custom("custom/start_progress");
 
 /// The attestations of an Ethereum validator client since its start.
 pub const ATTESTATIONS: Signal = custom("custom/attestations");
@@ -64,6 +66,8 @@ pub struct Metric {
     pub how: How,
     /// If the page has series of several nodes: which of them belong to the polled node.
     pub own: Option<Own>,
+    /// A flag for each chain. While it is set, the series of that chain are left out.
+    pub unless: Option<&'static str>,
 }
 
 /// Identifies the polled node among the nodes on a page. Without the node's identity on the page, none of the series counts.
@@ -114,7 +118,16 @@ pub enum How {
 
 impl Metric {
     const fn new(signal: Signal, name: &'static str) -> Self {
-        Self { signal, name, labels: &[], without: &[], combine: Combine::Sum, how: How::AsIs, own: None }
+        Self {
+            signal,
+            name,
+            labels: &[],
+            without: &[],
+            combine: Combine::Sum,
+            how: How::AsIs,
+            own: None,
+            unless: None,
+        }
     }
 
     const fn progress(name: &'static str) -> Self {
@@ -135,6 +148,10 @@ impl Metric {
 
     const fn how(self, how: How) -> Self {
         Self { how, ..self }
+    }
+
+    const fn unless(self, flag: &'static str) -> Self {
+        Self { unless: Some(flag), ..self }
     }
 
     const fn own(self, own: Own) -> Self {

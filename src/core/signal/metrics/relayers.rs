@@ -3,9 +3,15 @@
 //! Hermes' `wallet_balance` has no timestamp and may freeze while relaying continues (informalsystems/hermes issue 4418):
 //! use a `wallet` source to read the balance from the chain.
 
-use super::{Combine, DELIVERIES, FAILING_CHECKS, How, Metric, Signal};
+use super::{Combine, DELIVERIES, FAILING_CHECKS, How, Metric, START_PROGRESS, Signal};
 
 const PACKET: &[(&str, &str)] = &[("type", "packet")];
+
+/// Hermes scans its chains before it subscribes to their events (1.13, `supervisor/scan.rs`). It makes other queries, such as
+/// those for the refresh of clients, also while it is deaf.
+const fn scan(query_type: &'static [(&'static str, &'static str)]) -> Metric {
+    Metric::new(START_PROGRESS, "queries_total").with(query_type).how(How::Progress)
+}
 
 pub(super) const HERMES: &[Metric] = &[
     Metric::new(Signal::RelayWorkers, "workers").with(PACKET),
@@ -21,6 +27,10 @@ pub(super) const HERMES: &[Metric] = &[
     Metric::new(Signal::RelayEventsAge, "ws_events").by(Combine::Max).how(How::Unchanged),
     Metric::new(Signal::RelayLag, "ws_events").by(Combine::Max).how(How::EventsOfChain),
     Metric::new(Signal::WalletBalance, "wallet_balance").by(Combine::Min).how(How::Denominated),
+    scan(&[("query_type", "query_client_connections")]),
+    scan(&[("query_type", "query_connection")]),
+    scan(&[("query_type", "query_connection_channels")]),
+    scan(&[("query_type", "query_channel")]),
 ];
 
 pub(super) const RLY: &[Metric] = &[
@@ -45,7 +55,9 @@ pub(super) const HYPERLANE: &[Metric] = &[
         .how(How::NotZero),
     // The oldest of the loops that read the chains counts.
     // In agents 1.6 to 2.3 `tx_id_task` waits for the next message, however long that takes (`contract_sync/mod.rs`).
+    // Agents 4.0 end the loops of a chain that they read from a scraper, and leave their last times on the page.
     Metric::new(Signal::RelayEventsAge, "hyperlane_contract_sync_liveness")
+        .unless("hyperlane_relayer_scraper_websocket_authority")
         .without(&[("task", &["tx_id_task"])])
         .by(Combine::Min)
         .how(How::SinceUnix),
