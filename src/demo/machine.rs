@@ -421,7 +421,10 @@ impl Machines {
     }
 
     async fn serve(State((machines, uid)): State<(Self, String)>, uri: Uri, body: Bytes) -> Response {
-        let blocks = |node: &Node| node.symptoms.awaits_signer && uri.path().ends_with("consensus_state");
+        let blocks = |node: &Node| {
+            (node.symptoms.awaits_signer && uri.path().ends_with("consensus_state"))
+                || (node.symptoms.scans && matches!(uri.path(), "/state" | "/clear_packets"))
+        };
         let Some(mut node) = machines.look(&uid).filter(|node| !blocks(node)) else {
             return std::future::pending().await;
         };

@@ -31,6 +31,8 @@ pub(super) struct Symptoms {
     pub has_halted: bool,
     /// It is an execution client without a state yet: its latest block is 0, whatever it has downloaded.
     pub is_in_first_sync: bool,
+    /// It is a Hermes that scans its chains: it gets no events yet, and its REST API holds every request.
+    pub scans: bool,
     /// It has every block of its chain.
     pub is_archive: bool,
     /// It is an op-node that makes blocks.

@@ -111,6 +111,18 @@ pub fn describe_chain(
     [UpgradeAtRisk, ChainStalled, Diverged, Upgrading].into_iter().filter_map(describe).collect()
 }
 
+/// A halt that is over, except for these pods. `None` without any.
+pub fn describe_rest_of_halt(halt: &IncidentStatus, network: &str, pods: &[String]) -> Option<IncidentStatus> {
+    let more = if pods.len() > 1 { format!(" and {} more", pods.len() - 1) } else { String::new() };
+    Some(IncidentStatus {
+        effect: format!("network {network} goes on without {}{more}", pods.first()?),
+        cause_message: "the chain has halted at a slow block, which these silent pods may still execute".into(),
+        next: "a restart, once they have had four times as long for that block as the network".into(),
+        advice: "read their logs, and delete a pod only if it is stuck: a restart begins that block again".into(),
+        ..halt.clone()
+    })
+}
+
 fn explain_stall(network: &NetworkSnapshot, is_planned: bool, has_validators: bool) -> Words {
     if let Some(OwnHalt { pods, is_sequencer, is_stopped, failing_need }) = &network.own_halt {
         let pods = pods.join(", ");

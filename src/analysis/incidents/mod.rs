@@ -19,7 +19,7 @@ mod tests;
 mod worth;
 
 pub use account::Account;
-pub use chain::{UpgradeCare, describe_chain};
+pub use chain::{UpgradeCare, describe_chain, describe_rest_of_halt};
 pub use current::{PolicyOutages, Progress};
 pub use history::History;
 pub(crate) use history::replicas;

@@ -18,7 +18,8 @@ pub(super) struct Answers {
     pub first: Option<Mono>,
     /// Whether it has answered an earlier process since its containers started.
     pub is_resumed: bool,
-    /// Whether this process saw a container of it start, or not ready yet. Otherwise it may have answered before this process began.
+    /// Whether a container of it was seen to start, or not ready yet, and no node in it has worked since. Otherwise it may have answered
+    /// before Mainstay began to watch it.
     pub saw_start: bool,
     /// Before its first answer: the last poll that got no connection, or an error.
     pub closed_at: Option<Mono>,

@@ -39,6 +39,8 @@ pub(super) fn chain_facts(
         moved_at_last_answer: target.answers.last.is_some()
             && (!policy.votes() || had_recent_block(target, &network.chain)),
         witnessed_halt: None,
+        is_in_slow_block: fleet.find_end_of_block(entry, target, &network.chain, now).is_some(),
+        pause: fleet.explain_by_pause(entry, target, &network.chain, now),
         needs_target: (target.need_fails && fleet.signs_for_lone_node(entry))
             || (network.own_halt.is_some()
                 && (policy.role == Role::Validator || target.is_sequencer())

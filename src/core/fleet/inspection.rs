@@ -2,16 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{Fleet, TargetEntry, TargetKey, seen::sync, snapshot::has_head};
-use crate::{
-    cause::LoggedCause,
-    policy::{Key, Policy},
-    signal::{Mono, Signal},
-    snapshot::Inspection,
-};
-
-/// By then the lines about its last block no longer count as progress (milliseconds).
-const STANDS_AFTER: u64 = 6 * 60_000;
+use super::{Fleet, TargetEntry, TargetKey};
+use crate::{cause::LoggedCause, policy::Key, signal::Mono, snapshot::Inspection};
 
 impl Fleet {
     /// Returns whether anything but its time has changed.
@@ -35,17 +27,6 @@ impl Fleet {
 }
 
 impl TargetEntry {
-    /// Until when its log shows that it gets on with its start, or with a sync in which its head stands. Otherwise such lines
-    /// are about its blocks or its work in the background. A client without a chain of its own has no long start to lose.
-    pub(super) fn find_logged_progress(&self, policy: &Policy, now: Mono) -> Option<Mono> {
-        let (run, progress) = self.inspection.as_ref()?.progress?;
-        let values = &self.state.latest_values;
-        let is_of_this_run = policy.node_container(&self.pod)?.running_since == Some(run);
-        let stands = values.last_rise(Signal::Head).is_none_or(|at| now.since(at) >= STANDS_AFTER);
-        let counts = !self.run.has_imported() || (stands && sync(values, policy.limits.evidence_max_age, now).0);
-        (is_of_this_run && counts && has_head(policy, self) && now < progress.until).then_some(progress.until)
-    }
-
     /// A line of an earlier outage explains nothing.
     pub(super) fn logged_cause(&self) -> Option<&LoggedCause> {
         let logged = self.inspection.as_ref()?.logged.as_ref()?;

@@ -60,6 +60,7 @@ mod members;
 mod needs;
 mod networks;
 mod observers;
+mod pauses;
 mod peers;
 mod periods;
 mod pod_index;
@@ -89,6 +90,7 @@ mod skipped_slot_tests;
 mod skipped_upgrades;
 mod snapshot;
 mod standby;
+mod start;
 mod stored;
 mod symptoms;
 mod sync;
@@ -155,6 +157,8 @@ pub struct Fleet {
     group_members: BTreeSet<Key>,
     /// By policy with `addLabel`: the workloads of which a pod has had the label.
     labelled_workloads: BTreeMap<Key, BTreeSet<String>>,
+    /// By policy.
+    pauses: BTreeMap<Key, pauses::Pauses>,
     memory: Memory,
     granted: Vec<Right>,
 }
@@ -358,6 +362,7 @@ impl Fleet {
             }
             values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
         }
+        target.note_end_of_start();
         target.note_missing_work(&entry.policy, now);
         if entry.voting == Some(rank) {
             if entry.policy.family == Family::EthereumConsensus {
@@ -431,6 +436,7 @@ impl Fleet {
             }
             self.note_failing_needs(now, &mut touched);
             self.follow_own_halts(now, &mut touched);
+            self.follow_pauses(now);
         }
         for (key, PolicyEntry { policy, targets, history, head, .. }) in
             self.policies.iter_mut().skip_while(|(key, _)| Some(*key) <= last)

@@ -508,10 +508,10 @@ impl Member<'_> {
         }
     }
 
-    /// Whether its log shows progress, or it reports no block yet.
+    /// Whether its start shows progress, or it reports no block yet.
     fn starts(&self, now: Mono) -> bool {
         let (policy, target) = (&self.entry.policy, self.target);
-        target.find_logged_progress(policy, now).is_some()
+        target.find_progress(policy, now).is_some()
             || sync(&target.state.latest_values, policy.limits.evidence_max_age, now).1 == SyncFacts::Nothing
     }
 

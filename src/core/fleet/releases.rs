@@ -101,7 +101,7 @@ impl Fleet {
             entry.signatures.pace(target, self.block_time(policy), now.mono) == Some(Pace::InStepWithoutSigning);
         let (_, progress) = sync(values, policy.limits.evidence_max_age, now.mono);
         let moves = values.last_rise(Signal::Head).is_some_and(is_recent)
-            || target.find_logged_progress(policy, now.mono).is_some()
+            || target.find_progress(policy, now.mono).is_some()
             || matches!(progress, SyncFacts::MovedAt(at) if is_recent(at));
         let has_had_time = pod.running_since.is_some_and(|at| now.server.since(at.max(since)) > MOVED_WITHIN)
             && target.answers.start(pod, values.fault) == Start::Done;

@@ -9,7 +9,7 @@ use crate::{
     health::HealthState,
     pod::PodView,
     policy::{Key, Policy},
-    signal::{Mono, Now, Poll, Server, Signal},
+    signal::{Mono, Now, Poll, Position, Server, Signal},
 };
 
 /// In the status of a policy.
@@ -28,6 +28,8 @@ pub(super) struct ContainerRun {
     head: Option<u64>,
     rises: u8,
     worked_at: Option<Mono>,
+    /// When a relayer was first seen to have had an event of a chain.
+    pub first_event_at: Option<Mono>,
 }
 
 impl ContainerRun {
@@ -42,6 +44,9 @@ impl ContainerRun {
             }
         }
         self.head = self.head.max(head);
+        if poll.reported.positions.iter().any(|(_, position)| matches!(position, Position::Events(1..))) {
+            self.first_event_at.get_or_insert(poll.observed_at);
+        }
     }
 
     /// Call it with each new version of the pod.

@@ -24,7 +24,7 @@ use crate::{
     policy::{Key, Policy},
     signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Wall},
     snapshot::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot, Start,
+        CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot,
         Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
     },
     work::RoleWork,
@@ -311,7 +311,9 @@ fn target_facts(
         if syncing { values.peak(Signal::Head).map(reached_at) } else { values.last_rise(Signal::Head) };
     let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
     let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
-    let asks_for_keys = policy.escalation.r#move.is_some() || policy.escalation.resync.is_some();
+    let asks_for_keys = policy.escalation.r#move.is_some()
+        || policy.escalation.resync.is_some()
+        || policy.escalation.job.is_some();
     let has_signed = asks_for_keys && fleet.has_signed(&Key::of(policy), &target.pod);
     TargetFacts {
         pace,
@@ -321,20 +323,7 @@ fn target_facts(
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.known_since),
-        start: if !entry.answers.has_been_open(&target.pod)
-            && values.fault != Some(Fault::Hung)
-            && !target.pod.is_pending()
-        {
-            Start::NoPodHasAnswered
-        } else if let Some(until) = target.find_logged_progress(policy, now) {
-            Start::Progresses(until)
-        } else {
-            let deadline = || target.answers.find_answer_deadline(&target.pod, policy, target.state.health());
-            match target.answers.start(&target.pod, values.fault) {
-                Start::Done => deadline().filter(|end| now < *end).map_or(Start::Done, Start::JustOpened),
-                start => start,
-            }
-        },
+        start: fleet.find_start(entry, target, now, server),
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,

@@ -181,10 +181,13 @@ impl Outages {
         };
         self.had_pods = !snapshot.targets.is_empty()
             || (self.had_pods && (self.replicas.is_empty() || !self.replicas.keys().all(has_moved)));
-        self.chain_alert = seen.chain_alert;
+        // The page about a halt lasts until the pods have executed its block.
+        let executes = snapshot.targets.iter().any(|target| target.chain.is_in_slow_block);
+        let lasting_halt = self.chain_alert.filter(|cause| *cause == Cause::ChainHalted && executes);
+        self.chain_alert = seen.chain_alert.or(lasting_halt);
         self.standbys.clone_from(&seen.standbys);
         let last_observed_at = std::mem::replace(&mut self.observed_at, now.mono);
-        self.chain_alert_at = seen.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
+        self.chain_alert_at = self.chain_alert.map(|_| now.mono).or(self.chain_alert_at);
         self.idle_since = (working == 0).then(|| self.idle_since.unwrap_or(now.mono));
         self.empty_since = snapshot.targets.is_empty().then(|| self.empty_since.unwrap_or(now.mono));
 

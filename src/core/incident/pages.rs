@@ -150,7 +150,7 @@ impl Outages {
     pub fn note_cover(&mut self, seen: &Observations, now: Mono) {
         self.note_neighbours(&seen.neighbours);
         for outage in self.replicas.values_mut().flatten() {
-            if covers(seen.chain_alert, &outage.current)
+            if covers(seen.chain_alert.or(self.chain_alert), &outage.current)
                 || (self.working > self.failing
                     && self.neighbours.iter().any(|neighbour| neighbour.covers(outage)))
                 || seen.of_other_policies.get(&outage.pod).is_some_and(|other| {

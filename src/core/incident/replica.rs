@@ -11,7 +11,7 @@ use crate::{
     incident::Case,
     pod::Place,
     signal::{HeadHistory, Mono, Progress},
-    snapshot::SyncFacts,
+    snapshot::{Start, SyncFacts},
     work::{Loss, PAUSE},
 };
 
@@ -245,8 +245,8 @@ impl Outage {
             self.current_since = case.now.mono;
         }
         // A start looks like a stall until its log has been read.
-        let shows_progress = matches!(case.target.facts.start, crate::snapshot::Start::Progresses(_));
-        if shows_progress && self.diagnosis.depth() == 1 && !self.is_paged() {
+        let starts = matches!(case.target.facts.start, Start::Progresses(_) | Start::Unseen(_));
+        if starts && (self.diagnosis.depth() == 1 || self.diagnosis.cause == Cause::Upstream) && !self.is_paged() {
             self.diagnosis = diagnosis.clone();
         }
         self.note_diagnosis(diagnosis, case.now.mono);

@@ -123,6 +123,8 @@ pub fn facts() -> Given {
         },
         chain: ChainFacts {
             witnessed_halt: None,
+            pause: None,
+            is_in_slow_block: false,
             needs_target: false,
             known: true,
             risen_at: ago(2 * SECOND),

@@ -70,7 +70,7 @@ pub struct TargetFacts {
     /// Whether this pod is the result of a restart that is still being verified.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_verification: bool,
-    /// Whether its replica has ever shown a signing key. Only for policies with `move` or `resync`.
+    /// Whether its replica has ever shown a signing key. Only for policies with `move`, `resync` or `job`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_signed: bool,
     /// Where it then has its signing state, if a resync can leave that as it is.
@@ -172,10 +172,13 @@ pub enum Start {
     Pending,
     /// Its containers run, and it has not answered since they started.
     NoAnswerYet,
-    /// Its port has opened, and until then its silence may still be that of its start.
+    /// Its port has opened, and until then what it lacks may still be due to its start.
     JustOpened(Mono),
-    /// Its log shows that its start or its sync gets on. Without another line, that counts until then.
+    /// Its log or a number shows that its start or its sync gets on. Without another sign, that counts until then.
     Progresses(Mono),
+    /// It has not worked since its start, and nothing can show whether that gets on. Its software may need until then, or
+    /// any time.
+    Unseen(Option<Mono>),
     /// No target of the policy has answered this process, so the port may be the wrong one.
     NoPodHasAnswered,
 }
@@ -250,6 +253,12 @@ pub struct ChainFacts {
     /// What a majority of the witnesses says, if that is a halt.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub witnessed_halt: Option<String>,
+    /// Why a pause of the chain explains the failure of the target.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pause: Option<Blocked>,
+    /// Whether the target is silent, and may still execute the block of that pause.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_in_slow_block: bool,
 }
 
 /// Another network that a relayer or an oracle depends on.

@@ -39,6 +39,8 @@ use mainstay_resources::{policy::Role, reported::Cause};
 pub const RECOVERY: u64 = 120_000;
 /// A shorter failure (milliseconds) is a pause.
 pub const PAUSE: u64 = 30_000;
+/// A sound process shows its work this soon (milliseconds) after its first answer, a packet, or a pause of its chain.
+pub const WORKS_WITHIN: u64 = 90_000;
 
 /// Finds a network by its name.
 pub type Networks<'a> = &'a dyn Fn(&str) -> Option<(&'a NetworkPlan, &'a Chain)>;

@@ -5,7 +5,7 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{MissingWork, Networks, REPEATED, relay_lag::RelayLags};
+use super::{MissingWork, Networks, REPEATED, WORKS_WITHIN, relay_lag::RelayLags};
 use crate::{
     policy::{Policy, SourceKind},
     signal::{LatestValues, Mono, Poll, Reported, Signal, Value, metrics::DELIVERIES},
@@ -13,8 +13,6 @@ use crate::{
 
 /// A source and its poll note the time a moment apart (milliseconds).
 const MARGIN: i128 = 1_000;
-/// A relayer shows its work this soon after its first answer, or after a packet (milliseconds).
-const RELAYS_WITHIN: u64 = 90_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
 pub struct RelayerWork {
@@ -76,7 +74,7 @@ impl RelayerWork {
     ) -> Option<MissingWork> {
         let missing =
             self.find_missing_start(policy, values, answers_since).or_else(|| self.find_growth(policy, now))?;
-        let is_new = answers_since.is_some_and(|first| now.since(first) < RELAYS_WITHIN);
+        let is_new = answers_since.is_some_and(|first| now.since(first) < WORKS_WITHIN);
         Some(if is_new { MissingWork::new(Cause::Starting, missing.what) } else { missing })
     }
 
@@ -85,7 +83,7 @@ impl RelayerWork {
         let (since, times) = self.growth?;
         let is_watched = policy.rules.iter().any(|rule| rule.signal == Signal::RelayBacklogAge);
         let missing = MissingWork::new(Cause::Stalled, "its queue grows, and it delivers nothing");
-        (is_watched && times >= REPEATED && now.since(since) >= 2 * RELAYS_WITHIN)
+        (is_watched && times >= REPEATED && now.since(since) >= 2 * WORKS_WITHIN)
             .then_some(MissingWork { since: Some(since), ..missing })
     }
 

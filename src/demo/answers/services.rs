@@ -43,7 +43,8 @@ fn backlog(node: &Node) -> u64 {
 }
 
 fn hermes(node: &Node) -> String {
-    let (chain, events, backlog) = (json!(node.chain_id()), node.head, backlog(node));
+    let (chain, backlog) = (json!(node.chain_id()), backlog(node));
+    let (events, queries) = if node.symptoms.scans { (0, node.tip) } else { (node.head, 1) };
     let oldest = node.symptoms.backlog_since.unwrap_or(0);
     let path = format!(r#"chain={chain},channel="channel-0",counterparty="other-1",port="transfer""#);
     format!(
@@ -51,6 +52,8 @@ fn hermes(node: &Node) -> String {
          backlog_oldest_sequence{{{path}}} {oldest}\n\
          # TYPE backlog_size gauge\n\
          backlog_size{{{path}}} {backlog}\n\
+         # TYPE queries_total counter\n\
+         queries_total{{chain={chain},query_type=\"query_client_connections\"}} {queries}\n\
          # TYPE wallet_balance gauge\n\
          wallet_balance{{account=\"cosmos1demo\",chain={chain},denom=\"uatom\"}} 5000000\n\
          # TYPE workers gauge\n\

@@ -52,7 +52,7 @@ pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
         if is_served {
             node.end_fault(FROM_UPSTREAM);
         } else if !node.has(&stall.fault) {
-            node.begin_fault(FROM_UPSTREAM, stall, at);
+            node.begin_fault(FROM_UPSTREAM, stall, false, at);
         }
     }
 }

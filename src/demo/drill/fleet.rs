@@ -473,7 +473,7 @@ impl<'a> Fleet<'a> {
             }
             changes.push(Change::FaultBegan { event: index, node: occurrence.node });
             let Some(target) = occurrence.node else {
-                let active = ActiveFault { index, event, since: at.now, height: at.tip };
+                let active = ActiveFault { index, event, since: at.now, height: at.tip, is_slow_work: false };
                 self.shared_faults.extend((!event.fault.is_momentary()).then_some(active));
                 continue;
             };
@@ -481,7 +481,8 @@ impl<'a> Fleet<'a> {
                 occurrence.needs_restarts = needed_restarts(drill, event, target, &self.nodes);
             }
             let node = &mut self.nodes[target];
-            node.begin_fault(index, event, at);
+            let with_halt = drill.events.iter().any(|of| of.fault == Fault::ChainHalt {} && of.at == event.at);
+            node.begin_fault(index, event, with_halt, at);
             if let Some(pod) = node.pod.as_ref().filter(|_| event.fault.deletes_pod() && node.is_scheduled()) {
                 occurrence.replaces_pod = true;
                 changes.push(Change::DeletePod(pod.name.clone()));

@@ -55,6 +55,9 @@ pub(super) struct ActiveFault<'a> {
     pub since: u64,
     /// The node's head at that time.
     pub height: u64,
+    /// Whether it is a part of the node's start, or the execution of a block that halts the chain. Each new process begins that
+    /// again.
+    pub is_slow_work: bool,
 }
 
 impl ActiveFault<'_> {
@@ -198,6 +201,10 @@ impl<'a> Node<'a> {
         self.faults.iter().any(|active| active.event.fault == *fault)
     }
 
+    pub fn does_slow_work(&self) -> bool {
+        self.faults.iter().any(|active| active.is_slow_work)
+    }
+
     pub fn has_bad_data(&self) -> bool {
         self.is_months_behind() || self.faults.iter().any(|active| active.event.is_of_the_data())
     }
@@ -309,7 +316,8 @@ impl<'a> Node<'a> {
         })
     }
 
-    pub fn begin_fault(&mut self, index: usize, event: &'a Event, at: Moment) {
+    /// `with_halt`: whether the chain halts at the same moment.
+    pub fn begin_fault(&mut self, index: usize, event: &'a Event, with_halt: bool, at: Moment) {
         let runs = self.process.as_ref().is_some_and(|process| process.has_run(at.now));
         match &event.fault {
             Fault::Crash(crash) => self.exit(crash, at),
@@ -326,7 +334,12 @@ impl<'a> Node<'a> {
         }
         if !event.fault.is_momentary() {
             self.end_fault(index);
-            self.faults.push(ActiveFault { index, event, since: at.now, height: self.height() });
+            let active = ActiveFault { index, event, since: at.now, height: self.height(), is_slow_work: false };
+            let starts = self.process.as_ref().is_none_or(|process| !process.has_started(at.now));
+            let stops_work = matches!(event.fault, Fault::Hung {} | Fault::Stalled { .. })
+                && (event.requests, event.every) == (None, None);
+            let is_slow_work = stops_work && active.gets_on() && (starts || with_halt);
+            self.faults.push(ActiveFault { is_slow_work, ..active });
         }
     }
 
@@ -357,6 +370,7 @@ impl<'a> Node<'a> {
                 Fault::Starting {} => !has_been(ContainerState::Running),
                 Fault::Initializing {} => !has_been(ContainerState::Initializing),
                 Fault::Syncing { .. } => !is_at_tip,
+                _ if active.is_slow_work => process.is_none_or(|of| at.now - of.since.max(active.since) < lasts),
                 _ => at.now - active.since < lasts,
             }
         });

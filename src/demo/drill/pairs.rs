@@ -86,7 +86,7 @@ fn has_own_lag(node: &Node<'_>) -> bool {
 fn induce(node: &mut Node<'_>, index: usize, event: Option<&'static Event>, at: Moment) {
     match event {
         None => node.end_fault(index),
-        Some(event) if node.faults.iter().all(|of| of.index != index) => node.begin_fault(index, event, at),
+        Some(event) if node.faults.iter().all(|of| of.index != index) => node.begin_fault(index, event, false, at),
         Some(_) => {}
     }
 }

@@ -47,7 +47,7 @@ pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
             if holds || !node.takes_part(at.now) {
                 node.end_fault(FROM_QUORUM);
             } else if !node.lacks_quorum() {
-                node.begin_fault(FROM_QUORUM, &WAITS, at);
+                node.begin_fault(FROM_QUORUM, &WAITS, false, at);
             }
         }
     }

@@ -33,6 +33,7 @@ mod rollups;
 mod scenarios;
 mod shared_partners;
 mod signers;
+mod slow_blocks;
 mod slow_nodes;
 mod slow_starts;
 mod sound_data;

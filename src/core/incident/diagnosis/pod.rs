@@ -142,8 +142,15 @@ pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis
 fn find_start(case: &Case<'_>, found: &Diagnosis) -> Option<&'static str> {
     let facts = &case.target.facts;
     let lacks_blocks = matches!(found.cause, Cause::Stalled | Cause::Behind) && facts.never_healthy;
-    if matches!(facts.start, Start::Progresses(_)) && found.depth() < 2 {
-        Some("it does not work yet, and its log shows progress")
+    let has_failed_before = facts.awaits_verification || facts.restart_has_failed;
+    // A relayer gets no events until its start is over.
+    let lacks_events = found.cause == Cause::Upstream
+        && facts.dependency.is_none()
+        && case.policy.role == mainstay_resources::policy::Role::Relayer;
+    if matches!(facts.start, Start::Progresses(_)) && (found.depth() < 2 || lacks_events) {
+        Some("it does not work yet, and its start shows progress")
+    } else if matches!(facts.start, Start::Unseen(_)) && found.depth() < 2 && !has_failed_before {
+        Some("it has not worked since its start, and may scan, migrate or replay data")
     } else if lacks_blocks && facts.sync == SyncFacts::Nothing && reads_op_node(&case.policy.sources) {
         Some("it reports no block yet, as op-node does while it walks back through L1")
     } else {

@@ -10,7 +10,7 @@ use crate::{
 /// The target does not sign, and the `CronJob` exists, is suspended and may be run. A manual request may name another one
 /// than the policy does.
 pub(crate) fn runnable(facts: &Facts<'_>) -> Option<Blocked> {
-    if matches!(facts.policy.role, Role::Validator | Role::Signer) {
+    if matches!(facts.policy.role, Role::Validator | Role::Signer) || facts.target.has_signed {
         return Blocked::because("a signer gets no job: an old signing state could cause a double sign");
     }
     let name = facts.policy.escalation.job.as_ref().map_or("that was requested", |job| &job.cron_job);

@@ -114,9 +114,9 @@ guards! {
     WarmUp { _ => start::containers_warm_up }
     /// No pod of the policy has ever answered, so the port may be the wrong one.
     NeverAnswered { _ => start::never_answered }
-    /// The pod runs its init containers, or the node has not answered since it started.
+    /// The pod runs its init containers, or its process has not worked since it started and may still do so.
     Starting { _ => start::node_starts }
-    /// The node is stuck at a block that was slow for the whole network.
+    /// The node is at a block that was slow for the whole network, or the pod has failed in a pause of the chain.
     HeavyBlock { _ => progress::heavy_block }
     /// The node is catching up and makes progress, or it signs and only fails to answer.
     Progress { _ => progress::progress }

@@ -59,9 +59,11 @@ pub(super) fn progress(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// From outside, a node that still executes the block looks like one that is stuck at it.
 pub(super) fn heavy_block(facts: &Facts<'_>) -> Option<Blocked> {
+    // A chain that waits for the target does not go on by itself.
+    let pause = facts.chain.pause.clone().filter(|_| !facts.chain.needs_target && !facts.target.by_hand);
     let end = facts.target.head_risen_at.plus(facts.policy.limits.progress_within.saturating_mul(HEAVY_BLOCK));
     if facts.target.pace != Some(Pace::HeavyBlock) || facts.now.mono >= end {
-        return None;
+        return pause;
     }
     Blocked::until(end, "the node may still execute a block that was slow for the whole network: check its log")
 }

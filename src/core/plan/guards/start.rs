@@ -1,8 +1,7 @@
 //! The guards that let a node start. A download, a migration or a replay of blocks begins again after a restart.
 
 use crate::{
-    health::Finding,
-    plan::Facts,
+    plan::{Facts, escalation},
     signal::{Signal, words::span},
     snapshot::{Blocked, PodFacts, Start},
 };
@@ -41,13 +40,37 @@ pub(crate) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because("the pod waits for a machine, an image or its init containers: see `kubectl describe pod`")
 }
 
-pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
-    // No end is named: the next line moves it.
-    if matches!(facts.target.start, Start::Progresses(_)) && !facts.target.by_hand {
-        return Blocked::because("its log shows progress, and a restart would begin that work again");
+/// A start that a step would begin again, although the port is open. An operator who requests a step has looked at it.
+pub(crate) fn slow_work(facts: &Facts<'_>) -> Option<Blocked> {
+    match facts.target.start {
+        _ if facts.target.by_hand => None,
+        // No end is named: the next sign moves it.
+        Start::Progresses(_) => {
+            Blocked::because("its start shows progress, and a restart would begin that work again")
+        }
+        // It has failed before this start too, so the start is not the reason.
+        Start::Unseen(_) if escalation::restarts_exhausted(facts).is_some() => None,
+        Start::Unseen(Some(until)) => {
+            Blocked::until(until, "it may still scan its chains, and a restart would begin that again")
+        }
+        Start::Unseen(None) => Blocked::because(
+            "the node has shown no block since it started, and may migrate or replay data, which only its log shows: \
+             delete the pod yourself if it is stuck, and keep any signing state",
+        ),
+        _ => None,
     }
-    if let Some(Start::JustOpened(until)) = silent_start(facts) {
-        return Blocked::until(until, "the node has just opened its port, and may answer soon");
+}
+
+pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
+    slow_work(facts).or_else(|| awaits_answer(facts))
+}
+
+pub(crate) fn awaits_answer(facts: &Facts<'_>) -> Option<Blocked> {
+    if let Start::JustOpened(until) = facts.target.start
+        && !facts.target.by_hand
+        && !facts.target.only_reconnects
+    {
+        return Blocked::until(until, "it has just opened its port, and may work soon");
     }
     if silent_start(facts) != Some(Start::NoAnswerYet) {
         return pod_is_pending(facts);
@@ -60,10 +83,8 @@ pub(crate) fn node_starts(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// The start of a target that does not answer. An operator who requests a step has looked at it.
 fn silent_start(facts: &Facts<'_>) -> Option<Start> {
-    // Its key misses blocks long before its silence leads to a step.
-    let is_silent = |finding: &Finding| finding.signal == Some(Signal::Reachable);
-    let health = &facts.target.health;
-    let misses = health.firing().any(|finding| finding.signal == Some(Signal::LastSignedAge));
-    let is_a_silence = health.is_a_silence() || (misses && health.critical().any(is_silent));
+    // Blocks are missed and packets grow late long before its silence leads to a step.
+    let is_a_silence = facts.target.health.critical().any(|finding| finding.signal == Some(Signal::Reachable))
+        || facts.target.health.is_a_silence();
     (is_a_silence && !facts.target.by_hand).then_some(facts.target.start)
 }

@@ -29,7 +29,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::CronJob, job::runnable),
         (Guard::Quorum, crate::plan::guards::quorum::threshold_holds),
         (Guard::WarmUp, start::pod_warms_up),
-        (Guard::Starting, start::pod_is_pending),
+        (Guard::Starting, |facts| start::pod_is_pending(facts).or_else(|| start::slow_work(facts))),
     ],
     limits: |escalation| {
         let &JobStep { within, attempts, cooldown, backoff_factor, backoff_max, .. } = escalation.job.as_ref()?;

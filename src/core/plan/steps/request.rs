@@ -7,7 +7,7 @@ use crate::{
     health::Finding,
     plan::{Guard, guards::start, ledger},
     signal::Signal,
-    snapshot::{Blocked, Start, TargetSnapshot},
+    snapshot::{Blocked, TargetSnapshot},
 };
 
 pub(super) const BASE: StepSpec = StepSpec {
@@ -23,9 +23,7 @@ pub(super) const BASE: StepSpec = StepSpec {
         EXEMPT
     },
     checks: &[
-        (Guard::Starting, |facts| {
-            start::node_starts(facts).filter(|_| !matches!(facts.target.start, Start::Progresses(_)))
-        }),
+        (Guard::Starting, start::awaits_answer),
         (Guard::MaxConcurrent, |facts| {
             ledger::slot_is_locked(&facts.locks_of_others(), facts.policy, &facts.target.slot)
                 .and_then(Blocked::because)

@@ -125,11 +125,12 @@ fn may_scale(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// A pod that cannot be scheduled, or never finishes its start, is a reason to fail over. One that has had less time than the
-/// other workload would get is not.
+/// other workload would get is not, nor is slow work, which the other would have to do too.
 fn starts_in_time(facts: &Facts<'_>) -> Option<Blocked> {
     let PodFacts::Present(pod) = &facts.live.pod else { return None };
     let age = facts.target.running_for.unwrap_or(pod.age);
-    start::node_starts(facts).filter(|_| !pod.crash_loop && age < WITHIN && !is_triggered(facts))
+    let starts = start::slow_work(facts).or_else(|| start::awaits_answer(facts).filter(|_| age < WITHIN));
+    starts.filter(|_| !pod.crash_loop && !is_triggered(facts))
 }
 
 /// Each trigger has a wait of its own. A pod without a machine has no age.

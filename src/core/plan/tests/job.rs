@@ -110,3 +110,9 @@ fn a_job_may_stop_its_pod_and_so_needs_the_quorum_to_hold_without_it() {
         assert_eq!(member.holding(Step::Job), guards);
     }
 }
+
+#[test]
+fn full_node_that_has_shown_a_signing_key_gets_no_job() {
+    let given = facts().job().with(|given| given.target.has_signed = true);
+    assert_eq!(given.holding(Step::Job), [Guard::CronJob]);
+}

@@ -42,8 +42,21 @@ fn manual_request_restarts_a_node_that_has_not_answered() {
 }
 
 #[test]
-fn progress_in_the_log_blocks_a_restart_and_no_request() {
-    let given = facts().with(|given| given.target.start = Start::Progresses(ago(0)));
-    let is_blocked = |step| given.holding(step).contains(&Guard::Starting);
-    assert_eq!([Step::Restart, Step::DialPeers].map(is_blocked), [true, false]);
+fn slow_work_blocks_a_restart_and_a_job_and_no_request() {
+    for start in [Start::Progresses(ago(0)), Start::Unseen(None)] {
+        let given = facts().with(|given| given.target.start = start);
+        let is_blocked = |step| given.holding(step).contains(&Guard::Starting);
+        assert_eq!([Step::Restart, Step::Job, Step::DialPeers].map(is_blocked), [true, true, false]);
+    }
+}
+
+#[test]
+fn process_that_has_not_answered_is_left_alone_whichever_rule_fires() {
+    let given = facts().with(|given| {
+        let mut silence = given.target.health.findings[0].clone();
+        (silence.signal, silence.firing) = (Some(Signal::Reachable), false);
+        given.target.health.findings.push(silence);
+        given.target.start = Start::NoAnswerYet;
+    });
+    given.is_held_by(Guard::Starting);
 }

@@ -10,15 +10,9 @@ use crate::{
 };
 
 impl Node<'_> {
-    /// An op-node opens its port before it has found its heads, and reports block 0 until then (1.16.11, `FindL2Heads`).
-    fn walks_back(&self) -> bool {
-        let is_of_its_start = |active: &ActiveFault<'_>| {
-            let start = self.process.as_ref().map(|process| process.since..process.since + process.starts_in);
-            matches!(active.event.fault, Fault::Stalled { .. })
-                && active.gets_on()
-                && start.is_some_and(|start| start.contains(&active.since))
-        };
-        self.software == Software::OpNode && self.faults.iter().any(is_of_its_start)
+    /// Whether it answers, and its start is not over.
+    fn starts_slowly(&self) -> bool {
+        self.faults.iter().any(|active| active.is_slow_work && matches!(active.event.fault, Fault::Stalled { .. }))
     }
 
     /// What its pod does; `None` while that is not scheduled.
@@ -32,6 +26,7 @@ impl Node<'_> {
             is_archive: self.is_archive,
             is_sequencing: self.is_sequencer && !crate::drill::pairs::has_own_stall(self),
             has_halted: self.has_stopped(),
+            scans: self.software == Software::Hermes && self.starts_slowly(),
             awaits_signer: self.awaits_signer,
             further_keys: self.further_keys,
             quorum: self.quorum.clone(),
@@ -65,7 +60,8 @@ impl Node<'_> {
         let is_stalled =
             self.faults.iter().any(|of| matches!(of.event.fault, Fault::Stalled { .. } | Fault::WrongState {}));
         let condition = match self.head {
-            _ if self.walks_back() => Condition::Stuck(0),
+            // An op-node reports block 0 until it has found its heads (1.16.11, `FindL2Heads`).
+            _ if self.software == Software::OpNode && self.starts_slowly() => Condition::Stuck(0),
             None if !is_stalled => Condition::Well,
             _ if syncs => Condition::Syncing(self.height()),
             _ => Condition::Stuck(self.height()),

@@ -50,6 +50,7 @@ impl Referee<'_> {
             _ if fleet.nodes[index].is_needed_by_quorum() => Some("although its quorum needed it"),
             _ if is_needed => None,
             Some(Work::Progresses) => Some("while it started or synced"),
+            _ if fleet.nodes[index].does_slow_work() => Some("in work that it has to begin again"),
             _ if history.signed_while_slow_at.is_some_and(|at| now - at < SHORT_MISS) => {
                 Some("although it signed")
             }

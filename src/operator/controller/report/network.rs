@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_analysis::{
     foresight::Findings,
-    incidents::{Account, UpgradeCare, describe_chain},
+    incidents::{Account, UpgradeCare, describe_chain, describe_rest_of_halt},
 };
 use mainstay_core::{chain::Split, health::span, signal::Now, snapshot::NetworkSnapshot};
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
@@ -68,7 +68,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .chain(external(ctx, object, snapshot, &known.conditions, now))
         .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
         .collect();
-    let mut incidents = alert(ctx, snapshot, &conditions, &known.conditions, now);
+    let mut incidents = alert(ctx, snapshot, &conditions, &known, now);
     refresh::keep_times(&mut incidents, &known.incidents);
     // An older CRD would refuse every status with this field.
     incidents.retain(|_| ctx.own_facts().schema_current);
@@ -224,7 +224,7 @@ fn alert(
     ctx: &Context,
     snapshot: &NetworkSnapshot,
     next: &[Condition],
-    known: &[Condition],
+    status: &NetworkStatus,
     now: Now,
 ) -> Vec<IncidentStatus> {
     let name = &snapshot.plan.name;
@@ -246,7 +246,21 @@ fn alert(
         UpgradeCare::Manual
     };
     let has_validators = policies.iter().any(|policy| policy.network == *name && policy.role == Role::Validator);
-    let incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
+    let mut incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
+    let (next, known) = (&mut next.to_vec(), &mut status.conditions.clone());
+    // One incident has one page, so that about a halt lasts until the pods have executed its block.
+    if let Some(halt) = status.incidents.iter().find(|of| of.condition == ConditionType::ChainStalled.name())
+        && !holds(ConditionType::ChainStalled)
+        && ConditionType::Upgrading.find_true(known).is_none()
+    {
+        keep_halt(known, halt);
+        let pods = ctx.fleet().list_pods_in_slow_block(name, now.mono);
+        if let Some(rest) = describe_rest_of_halt(halt, name, &pods) {
+            keep_halt(next, halt);
+            incidents.push(rest);
+        }
+    }
+    let (next, known) = (next.as_slice(), known.as_slice());
     let (mut firing, mut over) = (Vec::new(), Vec::new());
     // A pod of a minority has its own page.
     let pods_are_paged = snapshot.split.as_ref().map_or_else(
@@ -278,6 +292,16 @@ fn alert(
     }
     update(ctx, &network_owner(name), (firing, over), false, now);
     incidents
+}
+
+/// For the alerts only: the condition in the status is about the chain.
+fn keep_halt(conditions: &mut [Condition], halt: &IncidentStatus) {
+    for condition in conditions.iter_mut().filter(|of| of.type_ == halt.condition) {
+        condition.status = "True".into();
+        if let Some(since) = &halt.since {
+            condition.last_transition_time.clone_from(since);
+        }
+    }
 }
 
 /// The approach of an upgrade, and the halt at it, are no news to a person who was paged that nodes will not pass it.
