@@ -24,8 +24,8 @@ use crate::{
     policy::{Key, Policy},
     signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Wall},
     snapshot::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot,
-        Stop, TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
+        CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot, Stop,
+        TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
     },
     work::RoleWork,
 };
