@@ -52,7 +52,7 @@ pub struct Args {
     /// Also print the Networks and policies that exist already. Applying them would reset those to mode Observe
     #[arg(long)]
     include_existing: bool,
-    /// A node outside the cluster whose head is compared with yours; may be repeated. NETWORK= can be left out if there is one
+    /// A node outside the cluster whose head is compared with yours; may be repeated. NETWORK= can be left out if there is one chain
     #[arg(long, value_name = "NETWORK=URL")]
     reference: Vec<String>,
     /// Print your Services instead, changed so that failing pods leave them, for `kubectl replace`. It waits up to a minute until Mainstay has labelled their pods
