@@ -1071,7 +1071,7 @@ spec:
                       graceIfHung:
                         description: |-
                           A shorter grace period, of 1s at least, for a pod that has accepted connections and given no answer for its wait, or for two
-                          minutes. Any other pod keeps its own, and so does a member of a failover group. Default: 5s where a kill loses nothing.
+                          minutes. Any other pod gets its full period, and so does a member of a failover group. Default: 5s where a kill loses nothing.
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:
@@ -1086,7 +1086,9 @@ spec:
                           Default: false.
                         type: boolean
                       within:
-                        description: 'Time from the end of the old pod to a healthy target. Default: the preset''s.'
+                        description: |-
+                          Time from the end of the old pod to a healthy target. If Mainstay gives the pod more than its own grace period, the
+                          difference counts against this, down to 5m. Default: the preset's.
                         maxLength: 10
                         type: string
                         x-kubernetes-validations:

@@ -1,7 +1,12 @@
 # The key. No member signs before `mainstay adopt`.
 apiVersion: mainstay.dev/v1alpha1
 kind: SigningIdentity
-metadata: {name: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a}
+metadata:
+  name: demo-1.d75a980182b10ab7d54bfed3c964073a0ee172f3daa62325af021a68f707511a
+  annotations:
+    argocd.argoproj.io/sync-options: "Prune=false"
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
 spec: {network: demo, group: val, namespace: validator, window: 20}
 ---
 # All that a signer may do.
@@ -26,9 +31,17 @@ subjects:
 - {name: val-a, kind: ServiceAccount, namespace: validator}
 - {name: val-b, kind: ServiceAccount, namespace: validator}
 ---
+# It keeps the former validator from starting again, so only a person deletes it.
 apiVersion: mainstay.dev/v1alpha1
 kind: FailoverGroup
-metadata: {name: val, annotations: {mainstay.dev/replaces: statefulset/val}, namespace: validator}
+metadata:
+  name: val
+  annotations:
+    argocd.argoproj.io/sync-options: "Prune=false"
+    helm.sh/resource-policy: keep
+    kustomize.toolkit.fluxcd.io/prune: disabled
+    mainstay.dev/replaces: statefulset/val
+  namespace: validator
 spec:
   network: demo
   automatic: true
@@ -66,6 +79,20 @@ apiVersion: v1
 kind: Service
 metadata: {name: val-members, namespace: validator}
 spec: {clusterIP: None, publishNotReadyAddresses: true, selector: {mainstay.dev/signer: val}}
+---
+# Others must not see which member signs.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata: {name: val-members, namespace: validator}
+spec:
+  ingress:
+  - from:
+    - {podSelector: {matchLabels: {mainstay.dev/signer: val}}}
+    - namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: mainstay-system}}
+      podSelector: {matchLabels: {app.kubernetes.io/name: mainstay}}
+  - {ports: [{port: 26656, protocol: TCP}]}
+  podSelector: {matchLabels: {mainstay.dev/signer: val}}
+  policyTypes: [Ingress]
 ---
 apiVersion: v1
 kind: ServiceAccount

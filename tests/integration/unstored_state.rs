@@ -29,6 +29,7 @@ const STATES: &[State] = &[
         parts: "networks policies",
         lost: &[
             ("urgent_policies", ONLY_TIMING),
+            ("pauses", "the halt and its height are stored, and a silent node then gets progress.within"),
             ("labelled_workloads", "without it a new pod gets its label only when it is healthy"),
         ],
         ..NONE

@@ -134,7 +134,7 @@ metadata:
   labels: {{- include "mainstay.labels" . | nindent 4 }}
   annotations:
     # Mainstay accepts approvals only if this policy is of its own schema or a newer one.
-    mainstay.dev/schema: "11"
+    mainstay.dev/schema: "12"
 spec:
   failurePolicy: Fail
   matchConstraints:

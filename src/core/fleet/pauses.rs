@@ -37,8 +37,8 @@ struct Pause {
 }
 
 impl Pauses {
-    fn follow(&mut self, network: &NetworkEntry, now: Mono) {
-        let chain = &network.chain;
+    fn follow(&mut self, network: &NetworkEntry, namespace: &str, now: Mono) {
+        let chain = network.chain.shown_to(namespace);
         let span = slow_block(chain.block_time());
         if let Some(head) = chain.references().filter_map(|(_, head)| head.ok()).max()
             && let Some((height, since)) = self.references.replace((head, now))
@@ -62,6 +62,7 @@ impl Pauses {
 
     /// Whether no reference has answered since about the time at which the target last did.
     fn are_all_silent(&self, chain: &Chain, target: &TargetEntry, answered_at: Mono) -> bool {
+        let chain = chain.shown_to(&target.pod.namespace);
         let span = slow_block(chain.block_time());
         let is_together = match self.references {
             Some((_, at)) => at.0.abs_diff(answered_at.0) < span,
@@ -78,9 +79,9 @@ impl Fleet {
         for (key, entry) in &self.policies {
             let Some(network) = self.networks.get(&entry.policy.network) else { continue };
             if let Some(pauses) = self.pauses.get_mut(key) {
-                pauses.follow(network, now);
+                pauses.follow(network, &key.namespace, now);
             } else {
-                self.pauses.entry(key.clone()).or_default().follow(network, now);
+                self.pauses.entry(key.clone()).or_default().follow(network, &key.namespace, now);
             }
         }
     }
@@ -149,7 +150,8 @@ impl Fleet {
             (is_at_the_block && !pause.is_own).then(|| pause.since.plus(time))
         } else {
             // An earlier process has seen the pause, and has stored only its height.
-            (was_silent_before && chain.heavy_heights()?.any(stands_at)).then(|| since.plus(within))
+            (was_silent_before && chain.shown_to(&target.pod.namespace).heavy_heights()?.any(stands_at))
+                .then(|| since.plus(within))
         };
         end.filter(|end| now < *end)
     }
