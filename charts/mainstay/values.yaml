@@ -124,8 +124,8 @@ standby:
   workloads: []
 
 containerRestart:
-  # Whether Mainstay may restart a container without its pod, which keeps the data of an emptyDir. Allows it to set the image
-  # of a container to the digest that the container runs.
+  # Whether Mainstay may restart a container without its pod, which keeps the data of an emptyDir, and never runs a
+  # validator of a Deployment twice. Allows it to set the image of a container to the digest that the container runs.
   enabled: false
 
 # The next six are for repairs that a restart cannot make (docs/repairs.md). With admission.enabled, the API server keeps

@@ -24,7 +24,7 @@ spec: {}
 # Mode Approve needs this admission policy of the chart, by which users can approve only under their own names.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
-metadata: {name: mainstay-system.mainstay-approval, annotations: {mainstay.dev/schema: "11"}}
+metadata: {name: mainstay-system.mainstay-approval, annotations: {mainstay.dev/schema: "12"}}
 spec:
   failurePolicy: Fail
   validations: [{expression: object.spec.approver == request.userInfo.username}]

@@ -24,7 +24,8 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "replaces",
                 "annotation of a `FailoverGroup`",
                 "`mainstay protect`",
-                "the workload whose key it takes over: until `adopt`, its pod is no reason for a page",
+                "the workload whose key it takes over: until `adopt`, its pod is no reason for a page, and \
+                 [afterwards it is refused](failover/second-signer.md#the-fence)",
             ],
             [
                 "filled-defaults",
