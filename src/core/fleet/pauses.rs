@@ -50,6 +50,8 @@ impl Pauses {
         }
         match (chain.head(), chain.motion(span, now)) {
             (None, _) if chain.last_head().is_some() => self.headless_at = now,
+            // The own nodes stand, and the chain does not.
+            _ if chain.are_peers_ahead() => {}
             // A node that returns with an old block shows nothing of the time before.
             (Some(head), Motion::Stands { since }) if now.since(self.headless_at) >= span => {
                 let was_own = self.last.is_some_and(|last| last.is_own && last.until >= since);

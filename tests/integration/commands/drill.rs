@@ -12,7 +12,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use crate::commands::runner::{Cli, PROGRAM};
 
 const DRILLS: &str = "
-{name: hung, about: a, workloads: [{name: nodes, pods: 3}], events: [{fault: hung, endedBy: [restart]}], expect: repair, for: 100s}
+{name: hung, about: a, workloads: [{name: nodes, pods: 3}], events: [{fault: hung, endedBy: [restart]}], expect: repair, for: 6m}
 ---
 {name: other-family, about: b, network: {family: Solana}, workloads: [{name: node}], events: [{fault: hung}], expect: wait}
 ";

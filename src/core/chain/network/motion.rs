@@ -48,6 +48,11 @@ impl NamespaceChain {
         matches!(self.motion(span, now), Motion::Stands { .. })
     }
 
+    /// Whether the peers of own nodes show that the chain has gone on without them.
+    pub const fn are_peers_ahead(&self) -> bool {
+        self.peers_head.is_some()
+    }
+
     /// Since when the network has stalled, once that has lasted for `stalledAfter`.
     pub fn stalled_since(&self, now: Mono) -> Option<Mono> {
         match (self.halt, self.motion(self.stalled_after, now)) {
