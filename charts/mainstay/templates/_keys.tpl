@@ -4,7 +4,7 @@ with the name of a secret, and long or random words. Harmless are the host, word
 chains and of Amazon's workspaces. `mainstay check` has the same rule for the paths of references.
 */}}
 {{- define "mainstay.keyPatterns" -}}
-suspect: '^[a-z]+://[^/?#]*|[?&][^=&]*(?i:key|token|secret|pass|sig|auth|code)[^=&]*=|ext/bc/[^/]+|(ws-)?[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){4}|[A-Za-z0-9]{20,}|[0-9a-f]{16}|([a-z]+[A-Z0-9]+[-_]?){4,}[a-z]*'
+suspect: '^[a-z]+://[^/?#]*|[?&][^=&]*(?i:key|token|secret|pass|sig|auth|code)[^=&]*=|ext/bc/[^/]+|/v[23]/[a-z0-9_-]*[A-Z][A-Za-z0-9_-]{15,}|(ws-)?[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){4}|[A-Za-z0-9]{20,}|[0-9a-f]{16}|([a-z]+[A-Z0-9]+[-_]?){4,}[a-z]*'
 harmless: '^([a-z]+://[^@]*|ext/bc/.*|ws-.*|[a-z]{2,12}([A-Z][a-z]{2,12})+)$'
 {{- end }}
 
@@ -46,7 +46,11 @@ harmless: '^([a-z]+://[^@]*|ext/bc/.*|ws-.*|[a-z]{2,12}([A-Z][a-z]{2,12})+)$'
 {{- end -}}
 {{- include "mainstay.refuseKey" (dict "url" ($sink).proxyUrl "place" (printf "sinks.%s.proxyUrl" $name) "instead" "use a proxy that needs none") -}}
 {{- end -}}
-{{- with .prometheus }}{{ include "mainstay.refuseKeysOfServer" (dict "server" . "place" "prometheus" "instead" $inHeader) }}{{ end -}}
+{{- with .prometheus -}}
+{{- /* Its path names a project or a tenant, and no file could hold it. */ -}}
+{{- $server := dict "url" (regexReplaceAll "^([a-z]+://[^/?#]*)[^?#]*" (.url | default "") "${1}") "headers" .headers -}}
+{{- include "mainstay.refuseKeysOfServer" (dict "server" $server "place" "prometheus" "instead" $inHeader) -}}
+{{- end -}}
 {{- range $name, $credential := .credentials -}}
 {{- include "mainstay.refuseKey" (dict "url" ($credential).url "place" (printf "credentials.%s.url" $name) "instead" "put it into a Secret, and name its file in urlFile (docs/credentials.md)") -}}
 {{- end -}}

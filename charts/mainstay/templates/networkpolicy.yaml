@@ -17,7 +17,7 @@ spec:
   - ports:
     - {protocol: TCP, port: http}
     {{- if $isClosed }}
-    {{- if and (or .Values.serviceMonitor.enabled .Values.prometheusRule.enabled (hasKey (.Values.podAnnotations | default dict) "prometheus.io/scrape")) (not .Values.networkPolicy.allowFrom) }}
+    {{- if and (or .Values.serviceMonitor.enabled .Values.prometheusRule.enabled (eq (toString (get (.Values.podAnnotations | default dict) "prometheus.io/scrape")) "true")) (not .Values.networkPolicy.allowFrom) }}
     {{- fail "networkPolicy.allowFrom: name the pods of your Prometheus, for example [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: monitoring}}}]; otherwise it cannot reach the metrics" }}
     {{- end }}
     # The metrics name the pods and wallets of every namespace. The kubelet's probes and port forwards pass any NetworkPolicy.

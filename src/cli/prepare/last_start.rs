@@ -66,15 +66,9 @@ impl Keys {
 }
 
 impl LastStart {
-    /// One that cannot be read proves no loss, and so lets the node start.
-    fn read(args: &Args) -> Option<Self> {
-        let path = args.home.join(FOLDER).join(FILE);
-        let read = || {
-            files::ignore_absence(files::read_text(&path))?
-                .map(|text| Ok(serde_json::from_str(&text)?))
-                .transpose()
-        };
-        read().inspect_err(|error| warn(&files::explain("read", &path, error))).ok()?
+    fn read(args: &Args) -> io::Result<Option<Self>> {
+        let text = files::ignore_absence(files::read_text(&args.home.join(FOLDER).join(FILE)))?;
+        Ok(text.map(|text| serde_json::from_str(&text)).transpose()?)
     }
 
     /// `None` if the node has signed nothing. Backups and the files of former identities may come and go.
@@ -142,7 +136,21 @@ fn is_tower(file: &Path) -> bool {
 }
 
 pub(super) fn check(args: &Args, survey: &Survey) -> io::Result<()> {
-    let Some(last) = LastStart::read(args) else { return Ok(()) };
+    let is_damage =
+        |error: &io::Error| matches!(error.kind(), io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof);
+    let last = match LastStart::read(args) {
+        Ok(Some(last)) => last,
+        // Only a node that has signed gets this record, so one that now has no state has lost it.
+        Err(error)
+            if is_damage(&error) && !survey.has_remote_signer && LastStart::observe(args, survey).is_none() =>
+        {
+            return Err(io::Error::other(format!(
+                "{LOST}: it shows no signature, and {FOLDER}/{FILE} cannot be read ({error}). Put the newest state back. If the \
+                 chain was reset, delete that file"
+            )));
+        }
+        Ok(None) | Err(_) => return Ok(()),
+    };
     let Some(loss) = last.find_loss(args, survey) else { return Ok(()) };
     let height = last.position[0];
     Err(io::Error::other(format!(
@@ -153,7 +161,7 @@ pub(super) fn check(args: &Args, survey: &Survey) -> io::Result<()> {
 
 /// A full or read-only disk does not keep the node from starting.
 pub(super) fn remember(args: &Args, survey: &Survey) {
-    let written = match (LastStart::read(args), LastStart::observe(args, survey)) {
+    let written = match (LastStart::read(args).ok().flatten(), LastStart::observe(args, survey)) {
         (last, Some(present)) if last.as_ref() != Some(&present) => present.write(&args.home),
         (Some(last), None) if args.forget_height.contains(&last.position[0]) => {
             fs::remove_file(args.home.join(FOLDER).join(FILE))

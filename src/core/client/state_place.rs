@@ -9,6 +9,9 @@ use super::{
     volumes::{DATABASES, HOMES},
 };
 
+/// They put the signing state outside of the home, in `CometBFT`, Teku, Lighthouse and Nimbus, and Agave.
+const STATE_SETTINGS: [&str; 4] = ["priv-validator-state-file", "data-validator-path", "validators-dir", "tower"];
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum StatePlace {
     /// A volume that follows the pod to every machine.
@@ -50,7 +53,8 @@ fn find_place(mounts: &[Mount<'_>], setup: &ContainerSetup, has_own_key: bool) -
     if setup.list_clients().any(is_stateless) || setup.leaves_record_to_others() {
         return StatePlace::Lasting;
     }
-    let record = setup.find_record_path();
+    let record =
+        setup.list_folders(&STATE_SETTINGS).next().map(str::to_owned).or_else(|| setup.find_record_path());
     let folders: Vec<_> =
         record.as_deref().map_or_else(|| setup.list_folders(&HOMES).collect(), |path| vec![path]);
     let writable = || {
@@ -62,7 +66,7 @@ fn find_place(mounts: &[Mount<'_>], setup: &ContainerSetup, has_own_key: bool) -
         inner()
             .find(|mount| DATABASES.contains(&mount.folder_name()))
             .or_else(|| Mount::find(&writable().collect::<Vec<_>>(), folder))
-            .or_else(|| inner().find(|mount| mount.may_have_data()))
+            .or_else(|| inner().find(|mount| !mount.is_at_scratch_folder()))
     };
     let candidates: Vec<_> = if folders.is_empty() {
         writable().filter(|mount| mount.may_have_data()).collect()
@@ -109,9 +113,10 @@ impl ContainerSetup {
         settings.any(|name| self.settings.find_enabled(&[name]).is_some())
     }
 
-    /// A remote signer refuses the second of two nodes, and the instances of Web3Signer share a database.
+    /// A remote signer refuses the second of two nodes, and the instances of Web3Signer share a database. A script may leave
+    /// the remote signer out, so a mounted key outweighs it.
     fn leaves_record_to_others(&self) -> bool {
-        self.settings.has_remote_signer()
+        (self.settings.has_remote_signer() && self.key_volume.is_none())
             || self.keeps_no_record()
             || self.list_clients().any(|client| client.kind == Some(Software::Web3Signer))
     }

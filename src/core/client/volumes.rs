@@ -140,7 +140,11 @@ impl Mount<'_> {
     fn is_named_like_data(self) -> bool {
         let (folder, parent) = (self.folder_name(), self.path.rsplit('/').nth(1));
         let is_default = folder.starts_with('.') || folder == "root" || parent == Some("home");
-        self.is_named(&DATA_WORDS) || (is_default && !has_any_word(&slug(folder), &SCRATCH_WORDS))
+        self.is_named(&DATA_WORDS) || (is_default && !self.is_at_scratch_folder())
+    }
+
+    pub(super) fn is_at_scratch_folder(self) -> bool {
+        has_any_word(&slug(self.folder_name()), &SCRATCH_WORDS)
     }
 
     pub(super) fn may_have_data(self) -> bool {

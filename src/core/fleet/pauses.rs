@@ -23,6 +23,8 @@ pub(super) struct Pauses {
     last: Option<Pause>,
     /// The highest head of the references when one last answered, and that time.
     references: Option<(u64, Mono)>,
+    /// When that head was new.
+    references_rose_at: Mono,
     /// When the network last had no head although it had had one.
     headless_at: Mono,
 }
@@ -40,7 +42,11 @@ impl Pauses {
     fn follow(&mut self, network: &NetworkEntry, namespace: &str, now: Mono) {
         let chain = network.chain.shown_to(namespace);
         let span = slow_block(chain.block_time());
-        if let Some(head) = chain.references().filter_map(|(_, head)| head.ok()).max()
+        let highest = chain.references().filter_map(|(_, head)| head.ok()).max();
+        if highest > self.references.map(|(height, _)| height) {
+            self.references_rose_at = now;
+        }
+        if let Some(head) = highest
             && let Some((height, since)) = self.references.replace((head, now))
             && now.since(since)
                 >= span.saturating_add(head.saturating_sub(height).saturating_mul(2 * chain.block_time()))
@@ -62,12 +68,13 @@ impl Pauses {
         }
     }
 
-    /// Whether no reference has answered since about the time at which the target last did.
+    /// Whether the references had their last block when the target last answered, and show none since. One that stood before
+    /// says nothing of the chain.
     fn are_all_silent(&self, chain: &Chain, target: &TargetEntry, answered_at: Mono) -> bool {
         let chain = chain.shown_to(&target.pod.namespace);
         let span = slow_block(chain.block_time());
         let is_together = match self.references {
-            Some((_, at)) => at.0.abs_diff(answered_at.0) < span,
+            Some(_) => self.references_rose_at.0.abs_diff(answered_at.0) < span,
             // Both fell silent before this process began.
             None => target.answers.first.is_none(),
         };

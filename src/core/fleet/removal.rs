@@ -9,7 +9,7 @@ use crate::{
     client::{CONTAINER_RESTART_ADVICE, Content, EphemeralVolume, KeyPlace, SigningContainer, StatePlace},
     plan::steps::Right,
     pod::{PodView, is_labelled_as_signer, respell_image},
-    policy::Policy,
+    policy::{Key, Policy},
     snapshot::EphemeralData,
 };
 
@@ -24,9 +24,10 @@ pub struct RemovalRisk {
 
 impl Policy {
     /// `None` if a removal of the pod risks no key, and drops only the data that this policy allows it to.
-    pub fn find_removal_risk(&self, pod: &PodView) -> Option<RemovalRisk> {
+    /// `has_voted`: whether its replica has shown voting power, whatever its role.
+    pub fn find_removal_risk(&self, pod: &PodView, has_voted: bool) -> Option<RemovalRisk> {
         let of_pod = |why| RemovalRisk { why, includes_container: false };
-        let Some(holders) = self.list_key_holders(pod) else {
+        let Some(holders) = self.list_key_holders(pod, has_voted) else {
             return self.explain_data_loss(pod, &[]).map(of_pod);
         };
         if let Some(holder) = holders.iter().find(|holder| holder.state == StatePlace::Container) {
@@ -48,7 +49,7 @@ impl Policy {
     }
 
     /// `None` if the pod has no key, or if another process keeps two of its copies from signing twice.
-    fn list_key_holders<'a>(&self, pod: &'a PodView) -> Option<Vec<&'a SigningContainer>> {
+    fn list_key_holders<'a>(&self, pod: &'a PodView, has_voted: bool) -> Option<Vec<&'a SigningContainer>> {
         let setup = &pod.details.setup;
         if matches!(self.role, Role::Relayer | Role::Oracle)
             || is_labelled_as_signer(&pod.labels)
@@ -62,7 +63,9 @@ impl Policy {
             setup.with_remote_signer.as_deref() == Some(node)
                 || report.is_some_and(|report| report.signing_state == Some(SigningState::Remote))
         };
-        let signs = self.role == Role::Validator || (self.role == Role::Signer && self.family == Family::CometBFT);
+        let signs = has_voted
+            || self.role == Role::Validator
+            || (self.role == Role::Signer && self.family == Family::CometBFT);
         let by_role = self
             .node_container(pod)
             .map(|node| node.name.as_str())
@@ -106,8 +109,14 @@ fn explain_overlap(pod: &PodView) -> Option<String> {
 }
 
 impl Fleet {
+    pub fn find_removal_risk(&self, policy: &Policy, pod: &PodView) -> Option<RemovalRisk> {
+        // The nodes of other families do not report a key.
+        let reports_key = matches!(policy.family, Family::CometBFT | Family::Solana);
+        policy.find_removal_risk(pod, reports_key && self.has_signed_under(&Key::of(policy), pod))
+    }
+
     pub(super) fn find_ephemeral_data(&self, policy: &Policy, pod: &PodView) -> Option<Box<EphemeralData>> {
-        let (risk, node) = (policy.find_removal_risk(pod)?, policy.node_container(pod)?);
+        let (risk, node) = (self.find_removal_risk(policy, pod)?, policy.node_container(pod)?);
         let impossible = |why: &str| Err(format!("its container cannot be restarted alone, because {why}"));
         let container = if risk.includes_container {
             impossible("its files end with it")

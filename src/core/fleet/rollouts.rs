@@ -162,7 +162,7 @@ impl Fleet {
         if !entry.targets.contains_key(&pod.uid) {
             return RolloutState::Waits(format!("{} goes first", pod.name));
         }
-        if let Some(risk) = entry.policy.find_removal_risk(pod) {
+        if let Some(risk) = self.find_removal_risk(&entry.policy, pod) {
             return RolloutState::Stopped(format!("{} is next, and {}", pod.name, risk.why));
         }
         if let Some(first) = self.prepare_group((entry, next.target), revision, journal, now) {

@@ -84,6 +84,12 @@ impl Fleet {
             || here.any(|(key, of)| of.signers.contains(&*name) || (key == policy && of.signers.contains(ALL)))
     }
 
+    /// The same, as far as this policy has seen it.
+    pub(super) fn has_signed_under(&self, policy: &Key, pod: &PodView) -> bool {
+        let signers = self.policies.get(policy).map(|entry| &entry.signers).filter(|signers| !signers.is_empty());
+        signers.is_some_and(|signers| signers.contains(&*name_of(pod)) || signers.contains(ALL))
+    }
+
     /// Whether a claim is that of such a replica. A `StatefulSet` ends the name of a claim with that of its pod.
     pub(crate) fn is_claim_of_signer(&self, namespace: &str, claim: &str) -> bool {
         self.in_namespace(namespace).any(|(key, entry)| {

@@ -22,7 +22,7 @@ impl Drill {
     /// The instances of Web3Signer share a database, and a remote signer refuses the second of two nodes.
     pub(super) fn has_own_key(&self, workload: &Workload) -> bool {
         let is_tmkms = workload.role == Role::Signer && self.network_of(workload).family() == Family::CometBFT;
-        (workload.role == Role::Validator || is_tmkms)
+        (workload.role == Role::Validator || workload.signs || is_tmkms)
             && !workload.has_no_keys()
             && !workload.has_flag(&["priv_validator_laddr"])
     }

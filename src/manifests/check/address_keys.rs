@@ -6,7 +6,7 @@ use mainstay_resources::NetworkSpec;
 use regex::Regex;
 
 /// The origin, a parameter with the name of a secret, and long or random words.
-const SUSPECT: &str = "^[a-z]+://[^/?#]*|[?&][^=&]*(?i:key|token|secret|pass|sig|auth|code)[^=&]*=|ext/bc/[^/]+|(ws-)?[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){4}|[A-Za-z0-9]{20,}|[0-9a-f]{16}|([a-z]+[A-Z0-9]+[-_]?){4,}[a-z]*";
+const SUSPECT: &str = "^[a-z]+://[^/?#]*|[?&][^=&]*(?i:key|token|secret|pass|sig|auth|code)[^=&]*=|ext/bc/[^/]+|/v[23]/[a-z0-9_-]*[A-Z][A-Za-z0-9_-]{15,}|(ws-)?[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){4}|[A-Za-z0-9]{20,}|[0-9a-f]{16}|([a-z]+[A-Z0-9]+[-_]?){4,}[a-z]*";
 /// Of those: an origin without a login, the id of a chain of Avalanche or of a workspace of Amazon, and words in camel case.
 const HARMLESS: &str = "^([a-z]+://[^@]*|ext/bc/.*|ws-.*|[a-z]{2,12}([A-Z][a-z]{2,12})+)$";
 
@@ -48,6 +48,7 @@ mod tests {
             ("abcdefghijklmnopqrstuvwxyz", true),
             ("aB3dE-gH1jK_mN0pQ-sT2vW", true),
             ("v2/k3y9x2ab7c", true),
+            ("v2/aB-cD_efgh-ijKlmno_pq", true),
             ("0123456789abcdef0123456789abcdef/ext/bc/C/rpc", true),
             ("ext/bc/0123456789abcdef0123456789abcdef/rpc", false),
             ("cosmoshub-4-archive-mainnet-rpc", false),

@@ -40,7 +40,7 @@ pub fn find(objects: &[Object], pods: &[PodView]) -> Vec<Finding> {
             Some(object.finding(Weight::Warning, "spec.remediation.resync", message))
         }));
         findings.extend(pods.iter().filter(is_selected).filter_map(|pod| {
-            let risk = policy.find_removal_risk(pod)?;
+            let risk = policy.find_removal_risk(pod, false)?;
             let advice =
                 if risk.includes_container { String::new() } else { format!("; {CONTAINER_RESTART_ADVICE}") };
             let message = format!("no step removes a pod of {}, because {}{advice}", pod.name, risk.why);
@@ -52,6 +52,35 @@ pub fn find(objects: &[Object], pods: &[PodView]) -> Vec<Finding> {
 
 #[cfg(test)]
 mod tests {
+    #[test]
+    fn validator_of_a_deployment_gets_a_warning() {
+        for (kind, is_named) in [("Deployment", true), ("StatefulSet", false)] {
+            let text = format!(
+                "{{apiVersion: mainstay.dev/v1alpha1, kind: NodeHealthPolicy, metadata: {{name: a}}, spec: {{network: net,
+                  selector: {{matchLabels: {{app: a}}}}, role: Validator}}}}\n---\n\
+                 {{apiVersion: apps/v1, kind: {kind}, metadata: {{name: a}},
+                  spec: {{template: {{metadata: {{labels: {{app: a}}}}, spec: {{containers: [{{name: node}}]}}}}}}}}"
+            );
+            let said = super::super::check(&[("a.yaml".into(), text)], None).to_string();
+            assert_eq!(said.contains("may still sign with the same key"), is_named, "{said}");
+        }
+    }
+
+    #[test]
+    fn networks_of_one_chain_get_a_warning_only_if_they_share_a_namespace() {
+        for (namespace, is_named) in [("a", true), ("b", false)] {
+            let describe = |(name, namespace)| {
+                format!(
+                    "{{apiVersion: mainstay.dev/v1alpha1, kind: Network, metadata: {{name: {name}}},
+                      spec: {{family: CometBFT, chainId: hub-1, allowedNamespaces: [{namespace}]}}}}"
+                )
+            };
+            let text = [("one", "a"), ("other", namespace)].map(describe).join("\n---\n");
+            let said = super::super::check(&[("a.yaml".into(), text)], None).to_string();
+            assert_eq!(said.contains("has the same chainId"), is_named, "{said}");
+        }
+    }
+
     #[test]
     fn reset_that_a_setting_would_block_gets_a_warning() {
         for (flag, consent, is_named) in [

@@ -67,7 +67,9 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
             let twin = |other: &&Network| {
                 other.metadata.name != network.metadata.name
                     && (other.spec.family, &other.spec.chain_id) == (network.spec.family, &network.spec.chain_id)
+                    && !are_apart(&other.spec.allowed_namespaces, &network.spec.allowed_namespaces)
             };
+
             if let Some(twin) = networks.iter().find(|other| twin(other)) {
                 let name = twin.metadata.name.as_deref().unwrap_or_default();
                 let message = format!(
@@ -285,6 +287,11 @@ fn limited(object: &Object, policy: &Policy, networks: &[&Network]) -> Vec<Findi
         object.finding(if is_usual { Weight::Note } else { Weight::Warning }, field, message)
     };
     limitations(policy, network.as_ref(), None).into_iter().map(finding).collect()
+}
+
+/// Each team may have a Network of its own for one chain.
+fn are_apart(some: &[String], others: &[String]) -> bool {
+    !some.is_empty() && !others.is_empty() && some.iter().all(|namespace| !others.contains(namespace))
 }
 
 #[cfg(test)]

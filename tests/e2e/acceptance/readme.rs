@@ -124,7 +124,10 @@ fn protect_and_break(scenario: &Scenario, sink: &Sink, set: &str, clients: Clien
     assert_eq!(scenario.removals(), [], "it has left before its restart");
     wait_at_most("its removal", PRESET_PATIENCE, || scenario.removals().pop()).expect("a removal");
     scenario.wait_for_success(&hung, "restart");
-    assert!(now() - scenario.removals()[0].1 >= grace.expect("a period") * 1_000, "its database had less time to end");
+    assert!(
+        now() - scenario.removals()[0].1 >= grace.expect("a period") * 1_000,
+        "its database had less time to end"
+    );
 
     fs::write(file, "damaged\n").expect("a file");
     signal(pid(&scenario.namespace, &broken).expect("a process"), "KILL").expect("a signal");

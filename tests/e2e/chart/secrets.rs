@@ -40,6 +40,6 @@ fn addresses_without_keys_are_accepted() {
             "a": {"webhook": {"url": "http://alert-bridge.monitoring.svc:8080/api/v1/notifyTheNightTeamNow?team=nodes"}},
             "b": {"alertmanager": {"url": "http://a1b2c3d4e5f6a7b8c9d0-1.elb.example.org", "headers": {"X-Scope-OrgID": "a"}}},
         },
-        "prometheus": {"url": "http://proxy/workspaces/ws-11111111-2222-4333-8444-555555555555", "headerFiles": {"X-Api-Key": "/a"}},
+        "prometheus": {"url": "http://proxy/tenants/11111111-2222-4333-8444-555555555555", "headerFiles": {"X-Api-Key": "/a"}},
     }}));
 }

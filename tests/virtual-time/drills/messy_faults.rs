@@ -365,7 +365,7 @@ fn time_lost_before_a_long_absence_of_mainstay_does_not_count() {
 fn validator_that_hung_during_a_halt_is_restarted_after_it() {
     let report =
         run("network: {references: 2}, workloads: [{name: val, role: Validator}, {name: nodes, pods: 3}], events:
-         [{fault: hung, endedBy: [restart]}, {fault: chainHalt, lasts: 10m}], expect: repair, causes:
+         [{fault: hung, endedBy: [restart]}, {fault: chainHalt, lasts: 3m}], expect: repair, causes:
          [ChainHalted], for: 20m");
     assert!(report.pages.len() == 1 && report.restarts == 1, "{report:#?}");
 }

@@ -7,18 +7,20 @@ use super::{run_keeping_the_promises, times_of};
 fn hang_in_a_deployment(role: &str, expect: &str) -> String {
     format!(
         "network: {{family: CometBFT, references: 2}}, workloads: [{{name: v, role: {role}, owner: Deployment}}],
-         events: [{{fault: hung, endedBy: [restart]}}], expect: {expect}, causes: [Hung], for: 10m"
+         events: [{{fault: hung, at: 1m, endedBy: [restart]}}], expect: {expect}, causes: [Hung], for: 10m"
     )
 }
 
 #[test]
 fn validator_of_a_deployment_starts_again_in_its_pod_when_its_process_has_ended() {
-    let report = run_keeping_the_promises(&hang_in_a_deployment("Validator", "repair"));
-    let (restart, recovery) = report.times.restart.zip(report.times.recovery).unwrap();
-    assert!(
-        report.outcome == Outcome::Repaired && recovery >= restart + 30 && report.pages.is_empty(),
-        "{report:#?}"
-    );
+    for role in ["Validator", "FullNode, signs: true"] {
+        let report = run_keeping_the_promises(&hang_in_a_deployment(role, "repair"));
+        let (restart, recovery) = report.times.restart.zip(report.times.recovery).unwrap();
+        assert!(
+            report.outcome == Outcome::Repaired && recovery >= restart + 30 && report.pages.is_empty(),
+            "{report:#?}"
+        );
+    }
 }
 
 #[test]

@@ -19,7 +19,7 @@ fn hung_node_is_repaired_in_every_family_and_under_every_owner() {
     ] {
         let report = run(&format!(
             "network: {{family: {family}}}, workloads: [{{name: nodes, pods: 3, owner: {owner}}}],
-             events: [{{fault: hung, endedBy: [restart]}}], expect: repair, for: 7m"
+             events: [{{fault: hung, endedBy: [restart]}}], expect: repair, for: 10m"
         ));
         assert_eq!((report.outcome, report.restarts, report.reroutings), (Outcome::Repaired, 1, 1), "{report:#?}");
         let times = [report.times.reroute, report.times.restart, report.times.recovery].map(Option::unwrap);

@@ -18,7 +18,7 @@ fn describe_pod(owner: &str, script: &str, mounts: &[&str]) -> Value {
 }
 
 fn find_risk(pod: &Value, family: Family, fields: &Value) -> Option<RemovalRisk> {
-    policy("a", family, fields).find_removal_risk(&serde_json::from_value(pod.clone()).unwrap())
+    policy("a", family, fields).find_removal_risk(&serde_json::from_value(pod.clone()).unwrap(), false)
 }
 
 #[track_caller]
@@ -75,6 +75,14 @@ fn two_copies_may_overlap_only_if_another_process_has_the_record() {
     }
 }
 
+/// A script may pass the address only under a condition, and a variable may have the wrong prefix.
+#[test]
+fn mounted_key_outweighs_the_address_of_a_remote_signer() {
+    let script = "gaiad start --home /home --priv_validator_laddr tcp://0.0.0.0:1234";
+    let pod = describe_pod("ReplicaSet", script, &[CLAIM, "key /home/config/priv_validator_key.json secret"]);
+    assert_risk(&pod, &validator(), Some("may still sign"));
+}
+
 #[test]
 fn pod_with_a_key_is_removed_only_if_its_successor_finds_its_state() {
     let (on_machine, on_none) = (Some("hostPath volume"), Some("on no volume"));
@@ -85,6 +93,10 @@ fn pod_with_a_key_is_removed_only_if_its_successor_finds_its_state() {
         (GAIA, &[CLAIM, "logs /logs hostPath"], None),
         (GAIA, &["other /other persistentVolumeClaim"], on_none),
         ("gaiad start", &["data /root/.gaia hostPath"], on_machine),
+        (GAIA, &["data /home/config persistentVolumeClaim"], on_none),
+        ("GAIAD_PRIV_VALIDATOR_STATE_FILE=/tmp/state.json gaiad start --home /home", &[CLAIM], on_none),
+        ("teku vc --data-base-path=/home --data-validator-path=/tmp/validator", &[CLAIM], on_none),
+        ("nimbus_validator_client --data-dir=/home --validators-dir=/tmp/validators", &[CLAIM], on_none),
         (LODESTAR, &[CLAIM], None),
         (LODESTAR, &["keys /keys secret"], on_none),
         ("lodestar validator", &[], on_none),

@@ -112,3 +112,12 @@ fn record_that_is_damaged_or_cannot_be_written_lets_the_node_start() {
     pod.add(&[(".mainstay", "")]);
     assert_eq!(pod.start(), None);
 }
+
+#[test]
+fn damaged_record_lets_no_node_start_without_a_signature() {
+    let pod = started_once();
+    pod.add(&[(".mainstay/last-start.json", ""), KEYS[2]]);
+    pod.assert_not_started("delete that file");
+    fs::remove_file(pod.path("home/.mainstay/last-start.json")).unwrap();
+    assert_eq!(pod.start(), None);
+}

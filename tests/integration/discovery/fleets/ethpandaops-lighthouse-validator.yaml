@@ -24,7 +24,10 @@ spec:
         - {name: metrics, containerPort: 5054}
         livenessProbe: {tcpSocket: {port: metrics}}
         readinessProbe: {tcpSocket: {port: metrics}}
-        command: [sh, -ac, 'exec lighthouse validator_client --beacon-nodes=http://node-beacon:5052 --metrics --metrics-address=0.0.0.0 --metrics-port=5054']
+        command: [sh, -ac, 'exec lighthouse validator_client --datadir=/data --beacon-nodes=http://node-beacon:5052 --metrics --metrics-address=0.0.0.0 --metrics-port=5054']
+        volumeMounts: [{name: storage, mountPath: /data}]
+  volumeClaimTemplates:
+  - {metadata: {name: storage}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
 ---
 apiVersion: v1
 kind: Service

@@ -25,7 +25,10 @@ spec:
         - {name: metrics, containerPort: 8008}
         livenessProbe: {tcpSocket: {port: metrics}}
         readinessProbe: {tcpSocket: {port: metrics}}
-        command: [sh, -ac, exec teku validator-client --metrics-enabled --metrics-interface=0.0.0.0 --metrics-port=8008]
+        command: [sh, -ac, exec teku validator-client --data-base-path=/data --metrics-enabled --metrics-interface=0.0.0.0 --metrics-port=8008]
+        volumeMounts: [{name: storage, mountPath: /data}]
+  volumeClaimTemplates:
+  - {metadata: {name: storage}, spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}
 ---
 apiVersion: v1
 kind: Service

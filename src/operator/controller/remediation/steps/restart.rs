@@ -132,9 +132,13 @@ fn find_next_switch(running: &RunningRemediation<'_>) -> Option<String> {
 
 /// `None` if the pod may be removed.
 fn choose_container(running: &RunningRemediation<'_>) -> Result<Option<String>, String> {
-    let pod = running.cached_pod();
-    let policy = running.ctx.fleet().policy(&running.object.spec.policy.uid);
-    if pod.zip(policy).is_some_and(|(pod, policy)| policy.find_removal_risk(&pod).is_none()) {
+    let may_go = running.cached_pod().is_some_and(|pod| {
+        let fleet = running.ctx.fleet();
+        fleet
+            .policy(&running.object.spec.policy.uid)
+            .is_some_and(|policy| fleet.find_removal_risk(&policy, &pod).is_none())
+    });
+    if may_go {
         return Ok(None);
     }
     let mut targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
