@@ -117,11 +117,14 @@ impl Fleet {
         let failed_at = target.state.health().firing().map(|finding| finding.breach_since).min()?;
         let (pauses, hangs_since) = (self.pauses.get(&Key::of(&entry.policy))?, find_start_of_hang(target));
         let all_silent = hangs_since.filter(|since| pauses.are_all_silent(chain, target, *since));
-        let resumed = pauses.last.filter(|pause| failed_at <= pause.until).map(|pause| {
-            let least = Duration::from_millis(if hangs_since.is_some() { 0 } else { WORKS_WITHIN });
-            let wait = entry.describe_restart(target).find_wait().time.max(least);
-            pause.until.after(wait.saturating_sub(pause.since.time_since(failed_at)))
-        });
+        // While the chain stands, the guard `NetworkStalled` decides: this very pod may be why it does.
+        let head = chain.shown_to(&target.pod.namespace).head().map(|head| head.height);
+        let resumed =
+            pauses.last.filter(|pause| failed_at <= pause.until && head > Some(pause.height)).map(|pause| {
+                let least = Duration::from_millis(if hangs_since.is_some() { 0 } else { WORKS_WITHIN });
+                let wait = entry.describe_restart(target).find_wait().time.max(least);
+                pause.until.after(wait.saturating_sub(pause.since.time_since(failed_at)))
+            });
         let reasons = [
             (
                 all_silent.map(|since| since.plus(entry.policy.limits.progress_within)),

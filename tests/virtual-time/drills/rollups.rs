@@ -46,7 +46,7 @@ fn hung_client_of_the_only_pair_is_restarted_without_references() {
     for pod in ["op-node-0", "op-geth-0"] {
         let fleet = FLEET.replace("references: 1", "references: 0");
         let events = format!("events: [{{fault: hung, targets: [{pod}], endedBy: [restart]}}]");
-        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 7m"));
+        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 12m"));
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, count_restarts(pod)), "{report:#?}");
     }
 }
@@ -56,7 +56,7 @@ fn one_of_two_pairs_is_repaired_without_references() {
     let fleet = FLEET.replace("references: 1", "references: 0").replace("{name:", "{pods: 2, name:");
     for (fault, pod) in [("hung", "op-node-1"), ("stalled", "op-node-0"), ("hung", "op-geth-0")] {
         let events = format!("events: [{{fault: {fault}, targets: [{pod}], endedBy: [restart]}}]");
-        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 7m"));
+        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 12m"));
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, count_restarts(pod)), "{report:#?}");
     }
 }

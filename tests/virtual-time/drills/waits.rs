@@ -85,7 +85,8 @@ fn costly_restart_and_a_written_wait_keep_three_minutes() {
         (("CometBFT", "role: FullNode"), "pods: 2"),
         (HERMES, written),
     ] {
-        assert_restarted_within(&run_on(subject, more, HANG), 180..200);
+        // A hung geth uses all of its five minutes to end.
+        assert_restarted_within(&run_on(subject, more, &HANG.replace("6m", "10m")), 180..200);
     }
 }
 

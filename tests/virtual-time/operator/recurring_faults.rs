@@ -17,7 +17,8 @@ async fn third_repair_sends_one_alert_with_the_count() {
     for repairs in 1..=4 {
         scenario.hang(POD);
         scenario.wait_until("a restart", || scenario.removals().len() == repairs).await;
-        sleep(12 * MINUTE).await;
+        // The hung pod takes two of them to end.
+        sleep(14 * MINUTE).await;
         assert_eq!(list_alerts().len(), usize::from(repairs >= 3), "{:#?}", list_alerts());
     }
     let alert = list_alerts().remove(0);
