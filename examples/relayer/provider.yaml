@@ -42,7 +42,7 @@ spec:
         volumeMounts: [{name: config, mountPath: /usr/local/etc/haproxy, readOnly: true}]
       volumes: [{name: config, secret: {secretName: hub-provider}}]
 ---
-# Whoever reaches the pod uses your key, so only its own namespace and Mainstay may.
+# Every client of the pod uses your key, so only its own namespace and Mainstay may.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata: {name: hub-provider, namespace: cosmos}

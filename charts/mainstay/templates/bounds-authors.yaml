@@ -15,7 +15,7 @@ validations:
 
 {{/*
 Mainstay sends the requests of a policy in every mode, and both a method and a GET can write: debug_setHead, or CometBFT's
-/unsafe_flush_mempool. So whoever chooses a request, or the pods that get it, has to be allowed to send it.
+/unsafe_flush_mempool. So an author who chooses a request, or the pods that get it, has to be allowed to send it.
 */}}
 {{- define "mainstay.bound.requests" -}}
 variables:

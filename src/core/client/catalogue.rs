@@ -36,6 +36,7 @@ pub enum Software {
 
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
+#[expect(clippy::struct_excessive_bools, reason = "the fields of a file")]
 pub struct Client {
     /// The name of its file, by which Networks and policies name it.
     pub id: String,

@@ -53,8 +53,8 @@ fn printed(character: char) -> String {
 /// where the text is read, and before anything cuts it or changes its letter case.
 pub fn excerpt(bytes: &[u8]) -> String {
     // Versions and labels are read at every poll.
-    let is_no_host =
-        bytes.iter().filter(|byte| **byte == b'.').count() < 2 || bytes.last().is_some_and(u8::is_ascii_digit);
+    let is_no_host = bytes.iter().filter(|byte| **byte == b'.').nth(1).is_none()
+        || bytes.last().is_some_and(u8::is_ascii_digit);
     if bytes.len() < SHORTEST_KEY && is_one_word(bytes) && is_no_host {
         return unmasked_excerpt(bytes);
     }

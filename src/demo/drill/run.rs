@@ -292,7 +292,7 @@ impl<'a> Run<'a> {
             }
             Change::PodDeleted { .. } => {}
             Change::ContainerStopped { node, uid } => {
-                self.referee.note_restart(&self.fleet, node, uid, needed, now)
+                self.referee.note_restart(&self.fleet, node, uid, needed, now);
             }
             Change::PodReplaced { node, ended_a_fault } => {
                 // Kubernetes may have deleted the pod before Mainstay did so by force.

@@ -37,7 +37,7 @@ fn reused_values_of_each_release_give_the_objects_of_a_new_installation() {
         ] {
             match render_chart(&chart, "mainstay", NAMESPACE, &json!({switch: on, "logs": on}), &[]) {
                 Ok(all) => {
-                    assert!(switch == "upgrade" && json!(all).to_string().contains("same repository, or of one"))
+                    assert!(switch == "upgrade" && json!(all).to_string().contains("same repository, or of one"));
                 }
                 Err(refusal) => assert!(refusal.contains(value), "{release}: {refusal}"),
             }

@@ -21,7 +21,13 @@ fn hung_node_is_repaired_in_every_family_and_under_every_owner() {
             "network: {{family: {family}}}, workloads: [{{name: nodes, pods: 3, owner: {owner}}}],
              events: [{{fault: hung, endedBy: [restart]}}], expect: repair, for: 10m"
         ));
-        assert_eq!((report.outcome, report.restarts, report.reroutings), (Outcome::Repaired, 1, 1), "{report:#?}");
+        // After five minutes of grace, the successor of a geth has so much to catch up that it leaves the Service too.
+        let reroutings = 1 + u32::from(family == "EthereumExecution");
+        assert_eq!(
+            (report.outcome, report.restarts, report.reroutings),
+            (Outcome::Repaired, 1, reroutings),
+            "{report:#?}"
+        );
         let times = [report.times.reroute, report.times.restart, report.times.recovery].map(Option::unwrap);
         assert!(times.is_sorted(), "{report:#?}");
         // A third of ten requests a second: until it has left the Service, and while its successor catches up.

@@ -26,8 +26,12 @@ fn with_files(method: &str, own: &[&str]) -> Pod {
     for folder in ["home/config", &format!("home/{STATE}"), &format!("snapshot/{STATE}")].map(|of| pod.path(of)) {
         fs::remove_file(&folder).or_else(|_| fs::remove_dir_all(&folder)).unwrap();
     }
-    own.iter().for_each(|name| vote(&pod, "home", name, 5000));
-    [TOWER, HISTORY, OF_ANOTHER].iter().for_each(|name| vote(&pod, "snapshot", name, 4000));
+    for name in own {
+        vote(&pod, "home", name, 5000);
+    }
+    for name in [TOWER, HISTORY, OF_ANOTHER] {
+        vote(&pod, "snapshot", name, 4000);
+    }
     pod
 }
 
