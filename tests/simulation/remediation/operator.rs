@@ -64,7 +64,8 @@ impl Run {
             policy,
             network,
             without,
-            fleet: Fleet::default(),
+            // Without logs, a node that stays stuck is never restarted twice, which would hide the limit on attempts.
+            fleet: Fleet::default().with_rights(vec![mainstay_core::plan::steps::Right::Logs]),
             snapshot: None,
             processes: BTreeMap::new(),
             leader: 0,
