@@ -186,7 +186,7 @@ failover:
   nodeOff: false
   # Whether an uninstall fails, before it changes anything, while a group may sign (docs/install.md). Without Mainstay, a group
   # stops signing when the pod of its active signer is replaced.
-  refuseUninstall: false
+  refuseUninstall: true
   # The name of this cluster in groups with members at several sites (docs/failover/regions.md).
   site: ""
   # With a site: the Secret whose entry `kubeconfig` leads to the arbiter.

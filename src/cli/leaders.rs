@@ -2,7 +2,8 @@
 
 use jiff::Timestamp;
 use k8s_openapi::api::coordination::v1::Lease;
-use kube::{Api, Client};
+use kube::{Api, Client, ResourceExt};
+use mainstay_operator::cluster::STOP_ANNOTATION;
 
 /// For the clock of this machine, and for a change of leader (seconds).
 const TOLERANCE: i64 = 15;
@@ -31,6 +32,12 @@ pub async fn explain_missing_leader(
         )));
     }
     Ok(None)
+}
+
+/// Why an installation is stopped, if its Lease says so.
+pub async fn read_stop(client: &Client, (namespace, name): (&str, &str)) -> Option<String> {
+    let lease = Api::<Lease>::namespaced(client.clone(), namespace).get_metadata_opt(name).await.ok()??;
+    lease.annotations().get(STOP_ANNOTATION).cloned()
 }
 
 fn find_expiry(lease: &Lease) -> Option<Timestamp> {

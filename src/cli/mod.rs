@@ -14,6 +14,7 @@ mod dashboard;
 mod demo;
 mod discover;
 mod drill;
+mod empty_services;
 mod explain;
 mod family;
 mod files;

@@ -5,7 +5,7 @@
 
 mod groups;
 
-use std::{process::ExitCode, time::Duration};
+use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 
 use kube::{Api, Client, api::ListParams};
 use mainstay_core::{
@@ -42,7 +42,7 @@ pub struct Args {
     /// Change nothing, and fail, while a failover group may sign: failover.refuseUninstall
     #[arg(long, env = "MAINSTAY_REFUSE_UNINSTALL")]
     refuse_while_signing: bool,
-    /// Go on in spite of --refuse-while-signing
+    /// Go on although a failover group signs, or although new pods need Mainstay to get traffic
     #[arg(long)]
     force: bool,
 }
@@ -64,6 +64,11 @@ pub async fn prepare_uninstall(client: &Client, args: &Args, now: Server) -> Res
     let signing = groups::find_signing(client, &args.installation, &namespaces, refuses).await?;
     if refuses && !signing.is_empty() {
         return Err(RetireError::GroupsSign(signing.iter().map(groups::full_name).collect::<Vec<_>>().join(", ")));
+    }
+    let dependents =
+        if args.force { BTreeSet::new() } else { cluster::list_dependents(client, &namespaces).await? };
+    if !dependents.is_empty() {
+        return Err(RetireError::Dependents(Vec::from_iter(dependents).join("\n- ")));
     }
     let ended = Box::pin(retire(client, &args.installation, &namespaces, now)).await?;
     end_alerts(client, &args.installation, &args.shards, now).await;
@@ -89,9 +94,14 @@ pub enum RetireError {
     #[error(
         "the uninstall is refused, and nothing was changed: without Mainstay, signing ends at the next restart in the failover \
          groups {0}. Move them back to plain validators and delete them (docs/failover/migrating.md#move-back). To uninstall \
-         anyway, or to keep the Helm release, see docs/install.md#with-a-failover-group"
+         anyway, or to keep the Helm release, see docs/install.md#a-refused-uninstall"
     )]
     GroupsSign(String),
+    #[error(
+        "the uninstall is refused, and nothing was changed, because the next rollout would leave clients without pods:\n- {0}\n\
+         To uninstall anyway, or to keep the Helm release, see docs/install.md#a-refused-uninstall"
+    )]
+    Dependents(String),
 }
 
 /// Gives up the networks of this installation, so that it starts no further remediation. Then ends every remediation in
@@ -132,6 +142,7 @@ pub async fn retire(
         }
     }
     cluster::bring_all_back(client, namespaces, now).await?;
+    cluster::let_all_serve(client, namespaces, now).await?;
     Ok(ended)
 }
 
@@ -209,7 +220,24 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
         if let Err(error) = ledgers::swap(client, &object.spec.network, free).await {
             tracing::warn!(%error, "failed to release a concurrency lock; it expires at its deadline");
         }
+        undo_half_failover(client, &object).await?;
         return journal::let_go(client, &object).await;
     }
     Ok(())
+}
+
+/// Halfway through a failover to a standby, neither workload has a pod.
+async fn undo_half_failover(client: &Client, object: &NodeRemediation) -> Result<(), cluster::Failed> {
+    let Some(action) = &object.spec.action.standby else { return Ok(()) };
+    let namespace = object.metadata.namespace.as_deref().unwrap_or_default();
+    let read = async |name| match cluster::read_replicas(client, namespace, action.kind, name).await {
+        Err(cluster::Failed { outcome: cluster::Outcome::Gone | cluster::Outcome::Refused(_), .. }) => Ok(None),
+        read => read.map(Some),
+    };
+    let both = read(&action.from).await?.zip(read(&action.to).await?);
+    let Some((from, _)) = both.filter(|(from, to)| from.wanted == 0 && to.wanted == 0) else { return Ok(()) };
+    match cluster::scale(client, from, 1).await {
+        cluster::Outcome::Done => Ok(()),
+        outcome => Err(cluster::Failed { doing: "start the workload of a failover again", outcome }),
+    }
 }

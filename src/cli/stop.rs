@@ -1,11 +1,12 @@
 //! `mainstay stop` and `mainstay resume`: the emergency stop, with the caller's own credentials.
 //!
-//! It is an annotation on one `ConfigMap` of each installation, which the operator process reads before every action.
+//! It is an annotation on one `ConfigMap` of each installation and on its Lease, which outlasts a replacement of the chart's objects.
+//! The operator process reads both before every action.
 
 use std::{env, process::ExitCode};
 
-use futures::future::join_all;
-use k8s_openapi::api::core::v1::ConfigMap;
+use futures::future::{join, join_all};
+use k8s_openapi::api::{coordination::v1::Lease, core::v1::ConfigMap};
 use kube::{
     Api, Client, ResourceExt,
     api::{ListParams, Patch, PatchParams},
@@ -207,9 +208,26 @@ impl Installation {
             None => ("resumed".to_owned(), "still stopped"),
         };
         let params = PatchParams { field_manager: Some(MANAGER.into()), ..PatchParams::default() };
-        match maps.patch_metadata(&map, &params, &Patch::Merge(patch)).await {
-            Ok(_) => drop(print(&format!("{namespace}/{name}: {done}\n"))),
-            Err(kube::Error::Api(status)) if status.is_not_found() => {
+        let (leases, patch) = (Api::<Lease>::namespaced(client.clone(), namespace), Patch::Merge(patch));
+        let on_lease = async {
+            let Err(error) = leases.patch_metadata(name, &params, &patch).await else { return Ok(()) };
+            // A user who may only change the ConfigMap can end a stop that is only there.
+            let found = leases.get_metadata_opt(name).await.ok().flatten();
+            let has_stop = found.is_some_and(|lease| lease.annotations().contains_key(STOP_ANNOTATION));
+            if has_stop == why.is_some() { Ok(()) } else { Err(api_server::reason(&error)) }
+        };
+        match join(maps.patch_metadata(&map, &params, &patch), on_lease).await {
+            (Ok(_), Err(reason)) if why.is_none() => {
+                complain(&format!("{namespace}/{name}: {not_done}, by its Lease: {reason}"));
+                return false;
+            }
+            (Ok(_), on_lease) => {
+                drop(print(&format!("{namespace}/{name}: {done}\n")));
+                if let Err(reason) = on_lease {
+                    complain(&format!("a tool that replaces the ConfigMap {map} would end the stop: {reason}"));
+                }
+            }
+            (Err(kube::Error::Api(status)), _) if status.is_not_found() => {
                 complain(&format!(
                     "{namespace}/{name}: there is no ConfigMap {map}. Either no installation has this name (list them: \
                      kubectl get configmap -A -l {SELECTOR}), or its ConfigMap was deleted, and then it touches no pod \
@@ -217,7 +235,7 @@ impl Installation {
                 ));
                 return false;
             }
-            Err(error) => {
+            (Err(error), _) => {
                 let (reason, by_hand) =
                     (api_server::reason(&error), kubectl(&format!("-n {namespace}"), &map, why));
                 complain(&format!("{namespace}/{name}: {not_done}: {reason}\nwith kubectl: {by_hand}"));

@@ -72,10 +72,8 @@ pub fn limitations(
     let mut found = Vec::new();
     let mut add = |reason, field, message: &str| found.push(Limitation { reason, field, message: message.into() });
     match policy.mode {
-        Mode::Observe => {
-            add(ConditionReason::Mode, "spec.mode", "mode Observe takes no step and pages for no single pod");
-        }
-        Mode::DryRun => add(ConditionReason::Mode, "spec.mode", "mode DryRun only records its steps and pages"),
+        Mode::Observe => add(ConditionReason::Mode, "spec.mode", "mode Observe takes no step, and only alerts"),
+        Mode::DryRun => add(ConditionReason::Mode, "spec.mode", "mode DryRun only records its steps, and alerts"),
         Mode::Approve | Mode::Enforce => steps(policy, network, cluster, &mut add),
     }
     if !policy.limits.pause.is_empty() {
@@ -192,8 +190,7 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
     let (escalation, limits) = (&policy.escalation, &policy.limits);
     let has_sink = cluster.map_or(!policy.sinks.is_empty(), |cluster| cluster.has_sink);
     if escalation.is_empty() {
-        let message =
-            "there is no step, so Mainstay takes no action: write restart: {} or page: {}, or mode: Observe";
+        let message = "there is no step, so Mainstay takes no action: write restart: {}, or mode: Observe";
         add(NoStep, "spec.remediation", message);
     } else if escalation.repairs().next().is_none() {
         add(ConditionReason::NoRepair, "spec.remediation", "no step repairs a pod: write restart: {}");
@@ -227,7 +224,7 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
         add(
             ConditionReason::NoPage,
             "spec.remediation",
-            "a pod that is not repaired leads to no alert: write page: {}",
+            "a pod that is not repaired leads to no alert: remove page.enabled",
         );
     }
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::{
     client::{list_config_maps, list_containers},
+    pod::label_admission::{BINDING, LABELS},
     policy::name_port,
 };
 use mainstay_resources::{IN_ROTATION, policy::PortName};
@@ -24,7 +25,7 @@ const SELECTORS: [(&str, &str); 4] = [
     ("NetworkPolicy", "podSelector"),
     ("NodeHealthPolicy", "selector"),
 ];
-const WORKLOAD_KINDS: [&str; 3] = ["StatefulSet", "Deployment", "DaemonSet"];
+pub(crate) const WORKLOAD_KINDS: [&str; 3] = ["StatefulSet", "Deployment", "DaemonSet"];
 
 #[derive(Debug)]
 pub struct Inventory {
@@ -34,6 +35,8 @@ pub struct Inventory {
     objects: BTreeMap<(String, String), Vec<Value>>,
     /// The places of the workloads by namespace and label; with the label "", of all.
     by_label: BTreeMap<[String; 3], Vec<usize>>,
+    /// The version in which the cluster has mutating admission policies, if it has them.
+    pub admission_version: Option<&'static str>,
 }
 
 /// A `StatefulSet`, Deployment or `DaemonSet`, or similar pods of another operator.
@@ -57,9 +60,10 @@ pub struct Workload {
     selecting: Vec<(&'static str, usize)>,
     /// The URLs in its init containers, in its other containers, and in their `ConfigMap`s.
     pub(crate) urls: Vec<String>,
-    /// How many of its pods have the label for re-routing, and whether each new one will.
+    /// How many of its pods have the label for re-routing.
     pub(crate) labelled_pods: usize,
-    pub(crate) has_label_in_template: bool,
+    /// Those that Services select, and that its template has.
+    pub(crate) labels_in_template: Vec<&'static str>,
 }
 
 #[derive(Debug)]
@@ -78,9 +82,16 @@ impl Inventory {
     /// Objects without a namespace get `namespace`.
     pub fn of(objects: Vec<Value>, namespace: &str) -> Self {
         let (mut workloads, mut pods) = (Workloads::new(), Vec::new());
-        let mut inventory = Self { workloads: Vec::new(), objects: BTreeMap::new(), by_label: BTreeMap::new() };
+        let mut inventory = Self {
+            workloads: Vec::new(),
+            objects: BTreeMap::new(),
+            by_label: BTreeMap::new(),
+            admission_version: None,
+        };
         for mut object in objects.into_iter().filter(|object| object["metadata"].is_object()) {
-            if text(&object["metadata"]["namespace"]).is_empty() && object["kind"] != "Network" {
+            if text(&object["metadata"]["namespace"]).is_empty()
+                && !["Network", BINDING].contains(&text(&object["kind"]))
+            {
                 object["metadata"]["namespace"] = namespace.into();
             }
             if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() && !is_controller(&object) {
@@ -214,7 +225,7 @@ impl Inventory {
         self.workloads = workloads;
     }
 
-    /// A Network has the namespace "".
+    /// A Network and a binding have the namespace "".
     pub(crate) fn list(&self, kind: &str, namespace: &str) -> &[Value] {
         self.objects.get(&(kind.to_owned(), namespace.to_owned())).map_or(&[], Vec::as_slice)
     }
@@ -330,7 +341,7 @@ fn add_pod(workloads: &mut Workloads, pod: &Value) {
         labels: Labels::new(),
         selected_by: shared,
         labelled_pods: 0,
-        has_label_in_template: false,
+        labels_in_template: Vec::new(),
         pod_spec: Value::Null,
         has_claims: false,
         containers: Vec::new(),
@@ -363,7 +374,10 @@ impl Workload {
             labels: read_labels(&spec["template"]["metadata"]["labels"]),
             selected_by: read_labels(&spec["selector"]["matchLabels"]),
             labelled_pods: 0,
-            has_label_in_template: spec["template"]["metadata"]["labels"][IN_ROTATION] == "true",
+            labels_in_template: LABELS
+                .into_iter()
+                .filter(|label| spec["template"]["metadata"]["labels"][label] == "true")
+                .collect(),
             pod_spec: spec["template"]["spec"].clone(),
             has_claims: !items(&spec["volumeClaimTemplates"]).is_empty(),
             containers: Vec::new(),

@@ -13,6 +13,7 @@ mod described;
 mod ephemeral_data;
 mod examine;
 mod inventory;
+mod labels;
 mod left_out;
 mod membership;
 mod pairs;

@@ -73,7 +73,7 @@ pub(crate) fn write_policy(
 fn write_steps(policy: &mut Resource, component: &Component<'_>, further: Map<String, Value>) {
     let (workload, role) = (component.workload, component.role.value);
     let adds_label =
-        component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template;
+        component.can_be_rerouted() && !workload.has_readiness_gate() && !workload.has_label_in_template();
     if !adds_label && further.is_empty() {
         return;
     }

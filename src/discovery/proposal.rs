@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::client::Software;
-use mainstay_resources::{Duration, Family, policy::Role};
+use mainstay_resources::{Duration, Family, IN_ROTATION, SERVING, policy::Role};
 use serde_json::{Value, json};
 
 use super::{
@@ -107,7 +107,7 @@ pub fn propose(
             .or_else(|| choose_selector(component.workload, inventory))
     };
     let selectors: Vec<_> = components.iter().map(select).collect();
-    let upstreams = relayer::choose_upstreams(&mut pairs, &components, &watched);
+    let upstreams = relayer::choose_upstreams(inventory, &mut pairs, &components, &watched);
 
     let with_policies = (0..components.len()).filter(|at| selectors[*at].is_some() && watched[*at].is_none());
     let used: BTreeSet<_> = with_policies
@@ -129,6 +129,14 @@ pub fn propose(
             protection: &[],
             policy: watched[at],
         };
+        let is_rerouted = component.can_be_rerouted() && !workload.has_readiness_gate();
+        for (label, is_wanted) in [(IN_ROTATION, is_rerouted), (SERVING, upstreams.contains(&at))] {
+            if let Some(selector) =
+                selectors[at].as_ref().filter(|_| is_wanted || workload.is_selected_by(inventory, label))
+            {
+                inventory.add_binding(&mut proposal.resources, (workload, &names[at]), label, selector);
+            }
+        }
         let Some(selector) = selectors[at].as_ref().filter(|_| watched[at].is_none()) else {
             proposal.rows.push(Row::of(component, &network.name, advise(&situation)));
             continue;

@@ -1,6 +1,6 @@
 //! The Services that follow the rotation of pods: a new one beside each policy, and later those that clients already use.
 //!
-//! A Service that selected by the label before its pods have it would be empty.
+//! A Service that selected by the label before its pods have it would be empty, and so would one whose new pods lack it.
 
 use std::collections::BTreeSet;
 
@@ -18,15 +18,19 @@ use serde_json::{Value, json};
 use super::{
     Examined, Inventory, Workload,
     examine::Component,
+    inventory::WORKLOAD_KINDS,
+    labels::advise_label,
     pairs::{drives, find_pairs},
-    yaml::Resource,
+    yaml::{Resource, format_document},
 };
 
-/// What `discover --services` prints.
+/// What `discover --services` and `discover --patches` print.
 #[derive(Debug, Default)]
 pub struct ServiceChanges {
     /// Whole objects, with the label in their selectors.
     pub services: Vec<Value>,
+    /// The same changes for Kustomize, and the label for pod templates that need it. Only on request.
+    pub patches: Vec<Value>,
     /// Why each other Service of such a workload stays as it is.
     pub notes: Vec<String>,
     /// Whether Mainstay is about to label the pods of one of those.
@@ -65,7 +69,8 @@ pub(crate) fn write_service(
     if !component.can_be_rerouted()
         || workload.has_readiness_gate()
         || !selector["matchExpressions"].is_null()
-        || inventory.list_selecting("Service", workload).any(follows_rotation)
+        || workload.is_selected_by(inventory, IN_ROTATION)
+        || !inventory.will_give_label(workload, IN_ROTATION)
     {
         return None;
     }
@@ -97,7 +102,8 @@ fn read_policy(inventory: &Inventory, workload: &Workload) -> Option<(bool, bool
 }
 
 impl ServiceChanges {
-    pub fn find(inventory: &Inventory, examined: Vec<Examined<'_>>) -> Self {
+    /// `as_patches`: whether pod templates may change too, and Services that follow already are listed.
+    pub fn find(inventory: &Inventory, examined: Vec<Examined<'_>>, as_patches: bool) -> Self {
         let workloads: Vec<_> = examined.iter().map(|examined| examined.workload).collect();
         let components: Vec<_> = examined.into_iter().flat_map(|examined| examined.components).collect();
         // Without its Engine API or its signer, a pod could not recover and return.
@@ -123,8 +129,9 @@ impl ServiceChanges {
             .into_iter()
             .filter(|workload| read_policy(inventory, workload).is_some() && !workload.has_readiness_gate())
         {
-            for service in
-                inventory.list_selecting("Service", workload).filter(|service| !follows_rotation(service))
+            for service in inventory
+                .list_selecting("Service", workload)
+                .filter(|service| as_patches || !follows_rotation(service))
             {
                 let (name, spec) =
                     (format!("{}/{}", workload.namespace, text(&service["metadata"]["name"])), &service["spec"]);
@@ -138,13 +145,51 @@ impl ServiceChanges {
                     .collect();
                 let is_dialled =
                     served.iter().any(|workload| dialled.contains(&(&workload.namespace, &workload.name)));
-                match changes.find_obstacle(inventory, service, &served, is_dialled) {
-                    Some(why) => changes.notes.push(format!("Service {name} stays as it is: {why}")),
-                    None => changes.services.push(add_label(service.clone())),
+                let mut dependent = served.iter().filter(|workload| !inventory.gives_label(workload, IN_ROTATION));
+                let is_patched =
+                    |workload: &Workload| as_patches && WORKLOAD_KINDS.contains(&workload.kind.as_str());
+                let obstacle = changes.find_obstacle(inventory, service, &served, is_dialled).or_else(|| {
+                    dependent
+                        .clone()
+                        .find(|workload| !is_patched(workload))
+                        .map(|of| explain_dependence(inventory, of))
+                });
+                if let Some(why) = obstacle {
+                    changes.notes.push(format!("Service {name} stays as it is: {why}"));
+                } else if as_patches {
+                    let label = json!({IN_ROTATION: "true"});
+                    for Workload { kind, namespace, name, .. } in dependent.by_ref() {
+                        let template = json!({"template": {"metadata": {"labels": label}}});
+                        changes.add_patch(("apps/v1", kind), (namespace, name), &template);
+                    }
+                    let name = text(&service["metadata"]["name"]);
+                    changes.add_patch(("v1", "Service"), (&workload.namespace, name), &json!({"selector": label}));
+                } else {
+                    changes.services.push(add_label(service.clone()));
                 }
             }
         }
         changes
+    }
+
+    /// Kustomize takes a manifest without a namespace for one of `default`.
+    fn add_patch(&mut self, (version, kind): (&str, &str), (namespace, name): (&str, &str), spec: &Value) {
+        let patch = json!({"apiVersion": version, "kind": kind, "metadata": {"name": name}, "spec": spec});
+        let target = json!({"kind": kind, "namespace": format!("{namespace}|default"), "name": name});
+        let patch = json!({"target": target, "patch": format_document("", &patch)});
+        if !self.patches.contains(&patch) {
+            self.patches.push(patch);
+        }
+    }
+
+    pub fn to_component(&self) -> Value {
+        json!({"apiVersion": "kustomize.config.k8s.io/v1alpha1", "kind": "Component", "patches": self.patches})
+    }
+
+    pub fn format_component(&self) -> String {
+        let about =
+            "Commit this as mainstay/kustomization.yaml, and add `components: [mainstay]` to your kustomization.";
+        format_document(about, &self.to_component())
     }
 
     fn find_obstacle(
@@ -170,7 +215,7 @@ impl ServiceChanges {
             let (name, is_labelled) =
                 (&workload.name, workload.labelled_pods == workload.pods.len() && !workload.pods.is_empty());
             match read_policy(inventory, workload) {
-                _ if is_labelled && workload.has_label_in_template => None,
+                _ if is_labelled && workload.has_label_in_template() => None,
                 None => Some(format!("it also selects {name}, which has no policy for full nodes")),
                 Some((false, _)) => Some(format!("write mode: Enforce into the policy of {name} first")),
                 Some((_, false)) => {
@@ -184,6 +229,18 @@ impl ServiceChanges {
             }
         })
     }
+}
+
+fn explain_dependence(inventory: &Inventory, workload: &Workload) -> String {
+    let advice = if inventory.admission_version.is_some() {
+        "apply the admission policy that `mainstay discover` prints".to_owned()
+    } else if WORKLOAD_KINDS.contains(&workload.kind.as_str()) {
+        "this cluster has no mutating admission policies, so commit what `mainstay discover --patches` prints"
+            .to_owned()
+    } else {
+        advise_label(workload, IN_ROTATION)
+    };
+    format!("new pods of {} would join it only while Mainstay runs: {advice}", workload.name)
 }
 
 /// It keeps its version, so that the API server refuses it if the Service has changed since.

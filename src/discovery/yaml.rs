@@ -115,6 +115,11 @@ impl Resource {
         Self { about: String::new(), object, lines: Vec::new() }
     }
 
+    /// For an object that is complete.
+    pub fn of(about: String, object: Value) -> Self {
+        Self { about, lines: format_block(&object["spec"], 2), object }
+    }
+
     pub fn set(&mut self, field: &str, value: Value, guess: Option<&str>) {
         self.lines.push(format!("{field}: {}{}", format_value(&value), format_comment(guess)));
         self.object["spec"][field] = value;

@@ -158,6 +158,7 @@ words! {
         NoPage,
         NoBudget, NoChainData, NoReferences,
         NoRerouting,
+        NeedsMainstay,
         NoSource,
         NoPartner,
         Scaled,

@@ -150,6 +150,9 @@ pub fn apiserver(folder: &StateDir, program: PathBuf, endpoints: &Endpoints, bar
         format!("--token-auth-file={}", folder.at("tokens.csv").display()),
         "--authorization-mode=Node,RBAC".into(),
         "--allow-privileged=true".into(),
+        // Beta, and so off by default.
+        "--feature-gates=MutatingAdmissionPolicy=true".into(),
+        "--runtime-config=admissionregistration.k8s.io/v1beta1=true".into(),
         format!("--audit-policy-file={}", folder.at("audit-policy.yaml").display()),
         format!("--audit-log-path={}", folder.at("audit.log").display()),
         // Measurements read this file, so it must not be rotated. The default is 100 MB.

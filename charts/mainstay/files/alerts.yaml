@@ -16,7 +16,7 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: 'No Mainstay replica leads{{ with $labels.shard }} shard {{ . }}{{ end }}'
-      description: 'All replicas observe, and none acts: nothing is restarted, and no alert is sent to the sinks.'
+      description: 'All replicas observe, and none acts: nothing is restarted. One of them still sends alerts.'
       runbook_url: RUNBOOKS/MainstayNoLeader.md
   - alert: MainstayHeartbeatStopped
     expr: 'time() - max(mainstay_heartbeat_timestamp_seconds) > clamp_min(3 * max(mainstay_heartbeat_period_seconds), 300)'

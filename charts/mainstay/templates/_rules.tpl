@@ -32,6 +32,10 @@
 - apiGroups: [apps]
   resources: [statefulsets]
   verbs: [get]
+# To see whether new pods get the labels that Services select without Mainstay.
+- apiGroups: [apps]
+  resources: [replicasets, daemonsets]
+  verbs: [get]
 # To check that other pods are ready before a pod is taken out of its Services.
 - apiGroups: [""]
   resources: [services]
@@ -173,6 +177,10 @@
   - signingidentities.mainstay.dev
   - signingorders.mainstay.dev
   verbs: [get]
+# To see whether new pods get the labels that Services select without Mainstay.
+- apiGroups: [admissionregistration.k8s.io]
+  resources: [mutatingadmissionpolicybindings]
+  verbs: [list]
 # Mode Approve: to check that users can approve only under their own names.
 - apiGroups: [admissionregistration.k8s.io]
   resources: [validatingadmissionpolicies, validatingadmissionpolicybindings]

@@ -86,11 +86,14 @@ spec:
                 matchLabels: {{- include "mainstay.operatorLabels" . | nindent 18 }}
         {{- end }}
       topologySpreadConstraints:
-      - topologyKey: kubernetes.io/hostname
+      {{- $labels := include "mainstay.operatorLabels" . }}
+      {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+      - topologyKey: {{ . }}
         maxSkew: 1
         whenUnsatisfiable: ScheduleAnyway
         labelSelector:
-          matchLabels: {{- include "mainstay.operatorLabels" . | nindent 12 }}
+          matchLabels: {{- $labels | nindent 12 }}
+      {{- end }}
 {{- end }}
 {{- end }}
 {{- end }}

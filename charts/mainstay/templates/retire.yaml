@@ -1,8 +1,5 @@
 {{- if not (.Values.arbiter).sites }}
 {{- include "mainstay.addLaterDefaults" . }}
-{{- if and .Values.failover.refuseUninstall (not (and .Values.failover.enabled .Values.retireOnUninstall)) }}
-{{- fail "failover.refuseUninstall needs failover.enabled, without which failover groups stop signing at their next restart, and retireOnUninstall, whose hook refuses the uninstall" }}
-{{- end }}
 {{- if .Values.retireOnUninstall }}
 # Runs while the service account and its permissions still exist: only Mainstay removes the finalizers and concurrency locks
 # of remediations in progress. If it fails, the uninstall stops, and its pod is kept for its log.
@@ -17,9 +14,7 @@ metadata:
   annotations:
     helm.sh/hook: pre-delete
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
-    {{- if .Values.failover.refuseUninstall }}
     helm.sh/hook-output-log-policy: hook-failed
-    {{- end }}
 spec:
   backoffLimit: 1
   activeDeadlineSeconds: 120

@@ -4,6 +4,7 @@ use futures::{StreamExt as _, stream};
 use http::Request;
 use kube::Client;
 use mainstay_discovery::Inventory;
+use mainstay_operator::cluster::list_label_bindings;
 use serde_json::Value;
 
 use crate::cli::{
@@ -103,7 +104,11 @@ pub async fn read_inventory(
             Err(error) => warn(&format!("{plural} were not read, so {consequence}: {}", reason(&error))),
         }
     }
+    let (version, bindings) =
+        list_label_bindings(client).await?.map_or_default(|(version, all)| (Some(version), all));
+    objects.extend(bindings);
     let mut inventory = Inventory::of(objects, &cluster.namespace);
+    inventory.admission_version = version;
     let wanted = stream::iter(inventory.list_wanted_config_maps());
     let read = wanted.map(async |(namespace, name)| {
         get(client, &format!("/api/v1/namespaces/{namespace}/configmaps/{name}")).await

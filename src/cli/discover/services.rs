@@ -1,11 +1,11 @@
-//! `mainstay discover --services`: prints each Service only when the change would take no working pod out of it.
+//! `mainstay discover --services` and `--patches`: print each Service only when the change would take no working pod out of it.
 
 use std::{process::ExitCode, time::Duration};
 
 use mainstay_discovery::{ServiceChanges, examine_without_ports};
 use serde_json::json;
 
-use super::{Args, CliError, Progress, api_server, objects, print, select, warn};
+use super::{Args, CliError, Output, Progress, api_server, objects, print, select, warn};
 
 /// Mainstay labels pods within seconds of a change of the mode, or of its start.
 const LOOKS: u32 = 20;
@@ -22,6 +22,7 @@ pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
         changes = ServiceChanges::find(
             &inventory,
             select(&inventory, args).into_iter().map(examine_without_ports).collect(),
+            args.patches,
         );
         if !changes.awaits_labels {
             break;
@@ -33,13 +34,17 @@ pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
     for note in &changes.notes {
         warn(&mainstay_core::signal::text::line(note));
     }
-    if changes.services.is_empty() {
+    if changes.services.is_empty() && changes.patches.is_empty() {
         warn("no Service is to be changed");
-    } else {
-        warn(
-            "add the label mainstay.dev/in-rotation to these selectors in your charts too: an upgrade may take it out again",
-        );
+    } else if !args.patches {
+        warn("an upgrade or a forced apply may undo this: commit what `mainstay discover --patches` prints");
     }
-    print(&args.output.format(&json!({"apiVersion": "v1", "kind": "List", "items": changes.services}))?)?;
+    print(&match (args.patches, args.output) {
+        (true, Output::Yaml) => changes.format_component(),
+        (true, output) => output.format(&changes.to_component())?,
+        (false, output) => {
+            output.format(&json!({"apiVersion": "v1", "kind": "List", "items": changes.services}))?
+        }
+    })?;
     Ok(ExitCode::SUCCESS)
 }

@@ -279,6 +279,24 @@ impl Blocks {
         let decided = most >= 2 && most * 2 > all;
         Some(Split { height: *height, sides, decided, had_majority: decided, divides_own_nodes })
     }
+
+    /// Whether two sets of voters, each of which is united, disagree at the newest height that both have. Neither is a majority.
+    pub fn split_from(&self, other: &Self, name: impl Fn(&Who) -> String) -> Option<Split> {
+        let height = *self.hashes.0.keys().rev().find(|height| other.hashes.0.contains_key(height))?;
+        let side = |of: &Self| {
+            let hash = *of.hashes.0.get(&height)?.keys().next()?;
+            let voters = of.known.iter().filter(|(_, known)| known.at(height).is_some());
+            Some((hash, voters.map(|(who, _)| name(who)).collect()))
+        };
+        let sides = vec![side(self)?, side(other)?];
+        (sides[0].0 != sides[1].0).then_some(Split {
+            height,
+            sides,
+            decided: false,
+            had_majority: false,
+            divides_own_nodes: true,
+        })
+    }
 }
 
 /// Whether several voters have one block at some height, and several another. All of these have the same references.

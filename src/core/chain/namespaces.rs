@@ -161,6 +161,12 @@ impl Chain {
         self.voting().filter_map(NamespaceChain::split).min_by_key(|split| (split.had_majority, split.decided))
     }
 
+    /// Without references, a fork of a whole namespace shows only beside another. That is worth a page, and judges no pod.
+    pub fn find_split_between_namespaces(&self) -> Option<Split> {
+        self.outside.references().next().is_none().then_some(())?;
+        self.namespaces.values().find_map(|other| NamespaceChain::split_from(self, other))
+    }
+
     /// Whether several voters have one block at some height, and several another. It only blocks, so all namespaces count.
     pub(crate) fn has_two_camps(&self) -> bool {
         super::blocks::has_two_camps(self.voting().map(NamespaceChain::blocks))

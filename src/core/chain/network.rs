@@ -303,10 +303,7 @@ impl NamespaceChain {
         let had_majority = self.split.as_ref().is_some_and(|split| split.had_majority);
         self.split = self
             .blocks
-            .split(|who| match who {
-                Who::Reference(name) => name.clone(),
-                Who::Own(voter) => voter.target.to_string(),
-            })
+            .split(name_voter)
             .map(|split| Split { had_majority: had_majority || split.decided, ..split });
         self.ask(now);
         has_paused
@@ -444,6 +441,10 @@ impl NamespaceChain {
         self.split.as_ref()
     }
 
+    pub(super) fn split_from(&self, other: &Self) -> Option<Split> {
+        self.blocks.split_from(&other.blocks, name_voter)
+    }
+
     fn votes(&self) -> impl Iterator<Item = &Vote> {
         self.references.values().map(|(_, vote)| vote).chain(self.own.values().map(|own| &own.vote))
     }
@@ -561,5 +562,12 @@ impl Quorum {
     fn with(self, record: &Record) -> ReferenceHead {
         let Self { height, agree, of } = self;
         ReferenceHead { height, risen_at: record.risen_at.unwrap_or_default(), agree, of }
+    }
+}
+
+fn name_voter(who: &Who) -> String {
+    match who {
+        Who::Reference(name) => name.clone(),
+        Who::Own(voter) => voter.target.to_string(),
     }
 }

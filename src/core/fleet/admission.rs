@@ -8,11 +8,13 @@ use mainstay_resources::reported::ConditionReason;
 use super::{Fleet, pod_index::PodIndex};
 use crate::{
     pod::PodView,
-    policy::{Key, Policy},
+    policy::{Key, Policy, SourceKind},
 };
 
-/// Memory (bytes) for one target with its pod, for each of its sources, and for everything else. They leave room above what
-/// `make bench NAME=scale` measures.
+/// Memory (bytes) for one policy, for each IBC channel that it reads, for one target with its pod, for each of its sources, and for
+/// everything else. They leave room above what `make bench NAME=scale` measures.
+const POLICY: u64 = 160 << 10;
+const CHANNEL: u64 = 1 << 10;
 const TARGET: u64 = 24 << 10;
 const SOURCE: u64 = 12 << 10;
 const REST: u64 = 32 << 20;
@@ -70,7 +72,7 @@ impl fmt::Display for Excluded {
             Self::NoMemory { namespace, needed, share } => write!(
                 f,
                 "not evaluated: the policies of namespace {namespace} need {} MiB, and its share of Mainstay's memory is \
-                 {} MiB: select fewer pods, or raise the memory limit of Mainstay",
+                 {} MiB: use fewer policies or select fewer pods, or raise the memory limit of Mainstay",
                 needed.div_ceil(1 << 20),
                 share >> 20
             ),
@@ -87,8 +89,13 @@ pub(super) struct Selected<'a> {
 
 impl Selected<'_> {
     fn memory(&self) -> u64 {
-        let sources = u64::try_from(self.policy.sources.len()).unwrap_or(u64::MAX);
-        u64::try_from(self.pods.len()).unwrap_or(u64::MAX).saturating_mul(TARGET + SOURCE * sources)
+        let count = |number: usize| u64::try_from(number).unwrap_or(u64::MAX);
+        let channels = self.policy.sources.iter().map(|source| match &source.kind {
+            SourceKind::Ibc(chains) => chains.iter().map(|chain| chain.channels.len()).sum(),
+            _ => 0,
+        });
+        let of_targets = count(self.pods.len()).saturating_mul(TARGET + SOURCE * count(self.policy.sources.len()));
+        of_targets.saturating_add(POLICY + CHANNEL * count(channels.sum()))
     }
 }
 
@@ -243,6 +250,15 @@ mod tests {
         assert_eq!((excluded("small", "own"), excluded("big", "acts")), (None, None));
         assert_eq!(excluded("big", "w49"), Some(ConditionReason::MemoryShare));
         assert!(fleet.evaluated().len() > 2);
+    }
+
+    #[test]
+    fn policies_without_pods_count_against_the_share_of_their_namespace() {
+        let mut fleet = Fleet::within(Memory(4 << 20));
+        let policies = (0..100).map(|index| policy("n", &format!("p{index}"), Mode::Observe)).collect();
+        fleet.sync(vec![testing::network("net", "CometBFT", &["n"])], policies, &[], NOW, NOW);
+        assert!((1..50).contains(&fleet.evaluated().len()));
+        assert!(!fleet.evaluated().iter().any(|policy| fleet.has_replicas(&Key::of(policy))));
     }
 
     #[test]

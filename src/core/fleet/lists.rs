@@ -91,6 +91,11 @@ impl Fleet {
         targets.map(|target| (target.pod.name.clone(), target.pod.uid.clone())).collect()
     }
 
+    /// Whether a policy has a pod, or one that is being replaced.
+    pub fn has_replicas(&self, policy: &Key) -> bool {
+        self.policies.get(policy).is_some_and(|entry| !entry.targets.is_empty() || !entry.between_pods.is_empty())
+    }
+
     pub fn networks(&self) -> Vec<Arc<NetworkPlan>> {
         self.networks.values().map(|entry| Arc::clone(&entry.plan)).collect()
     }

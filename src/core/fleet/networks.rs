@@ -41,7 +41,10 @@ impl Fleet {
     fn describe_network(&self, entry: &NetworkEntry, namespace: Option<&str>, now: Mono) -> NetworkSnapshot {
         let name = &entry.plan.name;
         let chain = namespace.map_or(&*entry.chain, |namespace| entry.chain.shown_to(namespace));
-        let split = if namespace.is_some() { chain.split() } else { entry.chain.split() };
+        let split = match namespace {
+            Some(_) => chain.split().cloned(),
+            None => entry.chain.split().cloned().or_else(|| entry.chain.find_split_between_namespaces()),
+        };
         // At an upgrade, validators stop on purpose.
         let is_planned =
             chain.upgrade().is_some_and(|upgrade| is_near(upgrade, chain.last_head().unwrap_or(0), entry));
@@ -75,7 +78,7 @@ impl Fleet {
             next_fork: chain.next_fork(),
             block_time: chain.block_time(),
             settled_block_time: entry.chain.settled_block_time(),
-            split: split.cloned().map(|split| self.name_pods(split)),
+            split: split.map(|split| self.name_pods(split)),
             references: chain.references().map(|(name, reported)| (name.to_owned(), reported)).collect(),
         }
     }

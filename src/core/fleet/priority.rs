@@ -1,6 +1,6 @@
 //! Whose concurrency lock a target does not wait for. The verification of a restart may take 45 minutes, and disrupts nothing
 //! further. So a pod that does no work waits only until the other one answers again, and one that loses money by the minute
-//! does not wait for a node.
+//! does not wait for a node. A dead process waits only for the trial of one that has failed with it, and in the same way.
 
 use std::sync::Arc;
 
@@ -10,8 +10,7 @@ use super::{Fleet, PolicyEntry, releases::mono_of, slot_of};
 use crate::{
     health::HealthState,
     incident::patience,
-    plan::LARGE_POLICY,
-    plan::steps::acted_at,
+    plan::{LARGE_POLICY, Step, steps::acted_at},
     policy::{Key, Policy},
     remediation::LANDS_WITHIN,
     signal::{Mono, Now, Signal},
@@ -32,6 +31,9 @@ impl Fleet {
         let first_in_line = self.find_failing_validator(entry, snapshot, now.mono);
         let verified: Vec<_> =
             journal.iter().filter_map(|step| self.describe_verified(step, &entry.policy, now)).collect();
+        let any_serves = entry.policy.serves_clients()
+            && snapshot.targets.iter().any(|target| target.facts.health.kind == HealthState::Healthy);
+        let is_bound = snapshot.network.has_own_max_concurrent;
         for (target, worked_at) in snapshot.targets.iter_mut().zip(worked_at) {
             // A validator that fails again and again must not stop the repairs of nodes.
             let has_time = now.mono.since(target.facts.health.since) < 2 * patience(Role::Validator);
@@ -45,7 +47,46 @@ impl Fleet {
             }
             let yielding = verified.iter().filter(|other| other.yields_to(&entry.policy, target, *worked_at));
             target.facts.outranks = yielding.filter_map(|other| other.step.metadata.uid.clone()).collect();
+            if target.facts.past.is_idle && !target.facts.past.is_standby && !any_serves && !is_bound {
+                let passed = journal.iter().filter(|step| self.passes(entry, (target, *worked_at), step, now));
+                target
+                    .facts
+                    .outranks
+                    .extend(passed.filter_map(|step| step.metadata.uid.clone()).collect::<Vec<_>>());
+            }
         }
+    }
+
+    /// Whether a target that loses work goes ahead of a step of another policy, however far that has come.
+    fn passes(
+        &self,
+        entry: &PolicyEntry,
+        (target, worked_at): (&TargetSnapshot, Mono),
+        step: &NodeRemediation,
+        now: Now,
+    ) -> bool {
+        let policy = &entry.policy;
+        let is_in_the_way = !step.phase().is_final()
+            && step.spec.network == policy.network
+            && Step::of(&step.spec.action).disrupts()
+            && target.facts.dependency.is_none();
+        let other = is_in_the_way.then(|| self.find_policy_of(step)).flatten();
+        let Some(other) = other.filter(|other| other.policy.id != policy.id) else { return false };
+        let signer = other.signatures.group.as_ref().and_then(|group| group.signer.as_ref());
+        let is_of_standby = step.spec.action.restart.is_some()
+            && signer.is_some_and(|signer| *signer != step.spec.target.uid)
+            && !policy.serves_clients();
+        // Pods that only look dead to Mainstay do so together. The commits of other nodes do not depend on its view.
+        let is_trial = other.policy.role == policy.role
+            && acted_at(step).is_none_or(|at| mono_of(at, now) >= worked_at)
+            && !(policy.reads_commits() && target.missed_blocks > 0);
+        let are_partners = policy.need_for(&other.policy).is_some() || other.policy.need_for(policy).is_some();
+        is_of_standby || (target.facts.past.is_dead && !is_trial && !are_partners)
+    }
+
+    fn find_policy_of(&self, step: &NodeRemediation) -> Option<&PolicyEntry> {
+        self.policies
+            .get(&Key { namespace: step.metadata.namespace.clone()?, name: step.spec.policy.name.clone() })
     }
 
     /// A lock passes to a validator only [`LANDS_WITHIN`] after its restart. So nodes that their policy can spare take none just before.
@@ -91,8 +132,7 @@ impl Fleet {
                 && step.spec.network == policy.network
                 && now.server.since(*at) > LANDS_WITHIN.unsigned_abs()
         })?;
-        let key = Key { namespace: step.metadata.namespace.clone()?, name: step.spec.policy.name.clone() };
-        let entry = self.policies.get(&key)?;
+        let entry = self.find_policy_of(step)?;
         let answers = entry.targets.values().any(|target| {
             slot_of(&target.pod) == step.spec.target.slot
                 && target.pod.has_started_since(step)

@@ -145,11 +145,14 @@ fn describe_past(
     let (long, periods) = (time_to_have_helped(policy.role), || periods.into_iter().flatten());
     let long_periods = periods().filter(|(since, until)| until.since(*since) >= long);
     let work_since = |at: Mono| periods().map(|(since, until)| until.since(since.max(at))).max().unwrap_or(0);
+    let (facts, work_since_restart) = (&target.facts, restarted_at.map(work_since));
+    let has_worked = !facts.never_healthy && work_since_restart != Some(0);
     PastFacts {
         is_idle: is_standby || does_no_work(target),
+        is_dead: (facts.hung || facts.down) && has_worked && does_no_work(target),
         is_standby,
         long_work_at: long_periods.map(|(_, until)| Mono(until.0 - long)).max(),
-        work_since_restart: restarted_at.map(work_since),
+        work_since_restart,
         trial: Trial::Open,
     }
 }
@@ -199,6 +202,7 @@ fn judge_restarts(policy: &Policy, own: &Steps<'_>, last: &LastRestart<'_>, now:
             Some((_, next)) if has_lasted(policy, step, Server(next.spec.breach_at)) => StepResult::Helped,
             None if work >= Some(time_to_have_helped(policy.role)) => StepResult::Helped,
             None if last.find_working().is_some() => StepResult::Works,
+            _ if step.phase() == Phase::Succeeded => StepResult::Relapsed,
             _ => StepResult::Unproven,
         };
         Some((step.metadata.uid.clone().filter(|_| now.since(*at) < DAY)?, result))

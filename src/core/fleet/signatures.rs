@@ -143,13 +143,14 @@ impl Policy {
 
 impl KeyRecord {
     /// `since`: the blocks and the milliseconds since the commit that was read before. `usual`: see
-    /// [`UsualAbsence::note`]. `hung`: the siblings whose absence their hang explains, so that it is not the network's.
-    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, hung: usize, now: Mono) {
+    /// [`UsualAbsence::note`]. `hung`: the keys of the policy whose absence their hang explains, so that it is not the network's.
+    fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, hung: &BTreeSet<String>, now: Mono) {
         self.miss = None;
         let (blocks, millis) = since;
         let elapsed = millis.clamp(1, LONGEST_BLOCK);
-        let newly_absent = votes.absent.saturating_sub(self.usually_absent + hung);
-        let has_own_fault = self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1;
+        let newly_absent = votes.absent.saturating_sub(self.usually_absent + hung.len());
+        let has_own_fault = hung.contains(&self.address)
+            || (self.missed_blocks >= OWN_FAULT_FROM.0 && self.unsigned_for >= OWN_FAULT_FROM.1);
         if votes.voted.contains(&self.address) {
             (self.unsigned_for, self.missed_blocks, self.usually_absent) = (0, 0, votes.absent);
             self.odds.note_signature();
@@ -202,6 +203,21 @@ impl Signatures {
             blocks > HANDOVER_BLOCKS && self.keys.values().any(|key| votes.voted.contains(&key.address));
         let patience = if self.follows_planned_switch() { 0 } else { FIRST_SIGNATURE_BLOCKS };
         self.term_began.take_if(|_| has_signed || blocks > patience).is_none()
+    }
+
+    /// Forgets the misses, and counts none until the active signer has had its time above `height`.
+    fn await_first_signature(&mut self, height: Option<u64>) {
+        self.term_began = height;
+        for key in self.keys.values_mut() {
+            (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
+            (key.miss, key.odds) = (None, Odds::default());
+        }
+    }
+
+    /// Whether the active signer has refused this block for its own safety. No member is at fault for that.
+    fn is_unreserved(&self, votes: &Votes) -> bool {
+        self.group.as_ref().and_then(|group| group.last_reserved).is_some_and(|last| votes.height > last)
+            && !self.keys.values().any(|key| votes.voted.contains(&key.address))
     }
 
     fn follows_planned_switch(&self) -> bool {
@@ -393,14 +409,22 @@ impl Fleet {
         let Some(PolicyEntry { signatures, .. }) = self.policies.get_mut(key) else { return };
         let term = |group: &Option<GroupView>| group.as_ref().map(|of| (of.epoch, of.signer.clone(), of.floor));
         if term(&group) != term(&signatures.group) {
-            signatures.term_began = group.as_ref().map(|_| signatures.height());
+            // A term that is older than this process has had its time since its floor.
+            let began = if signatures.group.is_some() { signatures.height() } else { 1 };
+            signatures.await_first_signature(group.as_ref().map(|_| began));
             signatures.term_seen_at = now;
-            signatures.keys.values_mut().for_each(|key| {
-                (key.unsigned_for, key.missed_blocks, key.signed_at) = (0, 0, None);
-                (key.miss, key.odds) = (None, Odds::default());
-            });
         }
         signatures.group = group;
+    }
+
+    /// Whether the newest commits show the signatures of this pod (uid).
+    pub fn is_signing(&self, uid: &str, now: Mono) -> bool {
+        let mut entries = self.selecting.get(uid).into_iter().flatten().filter_map(|key| self.policies.get(key));
+        entries.any(|entry| {
+            let signed_at =
+                |target: &TargetEntry| entry.signatures.signed_at(target, self.block_time(&entry.policy), now);
+            entry.targets.get(uid).and_then(|target| signed_at(target)).is_some()
+        })
     }
 
     /// The commit that a policy needs now, with the nodes to ask in turn: own nodes before references, and validators last of
@@ -458,12 +482,15 @@ impl Fleet {
             Mono(previous.map_or(now, |newest| newest.read_at).0.saturating_sub(2 * block_time + READ_EVERY));
         signatures.newest = Some(NewestCommit { height: votes.height, time: votes.time, read_at: now });
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= KEPT);
+        if signatures.is_unreserved(votes) {
+            signatures.await_first_signature(Some(votes.height));
+        }
         let counts = !signatures.awaits_first_signature(votes);
         let is_foreign = |address: &&String| signatures.keys.values().all(|key| key.address != **address);
         let usual = signatures.usual_absence.note(votes.voted.iter().filter(is_foreign).cloned().collect());
         for key in signatures.keys.values_mut().filter(|_| counts) {
             key.is_shared = shared.contains(&key.address);
-            key.note_votes(votes, since, usual, hung.len() - usize::from(hung.contains(&key.address)), now);
+            key.note_votes(votes, since, usual, &hung, now);
             if votes.voted.contains(&key.address) {
                 key.last_signed_at = voted_after;
                 key.signed_at = Some(key.last_signed_at);
@@ -566,7 +593,7 @@ mod tests {
                     epoch,
                     has_ready_standby,
                     floor,
-                    follows_planned_switch: false,
+                    ..GroupView::default()
                 }),
                 now,
             );
@@ -610,7 +637,7 @@ mod tests {
                 &Votes { voted, absent: *absent, ..Votes::default() },
                 (1, seconds * 1000),
                 0,
-                0,
+                &BTreeSet::new(),
                 Mono(0),
             );
         }

@@ -103,6 +103,7 @@ impl Fleet {
             targets,
             new_targets: entry.sizes.grown(entry.since, now),
             results: crate::snapshot::Results::new(),
+            limited_policies: self.list_limited_policies(entry, journal),
             group: entry.signatures.group.clone(),
             peers: self.find_peers(&entry.policy),
             replicas_reset: None,
@@ -116,6 +117,16 @@ impl Fleet {
         let worked_at = snapshot.note_results(entry, journal, at);
         self.note_priority(entry, &mut snapshot, &worked_at, all, at);
         Some(snapshot)
+    }
+
+    fn list_limited_policies(&self, entry: &PolicyEntry, journal: &[Arc<NodeRemediation>]) -> BTreeSet<String> {
+        if !journal.iter().any(|step| !step.phase().is_final() && step.serves(&entry.policy.id)) {
+            return BTreeSet::new();
+        }
+        let policies = self.policies.values().map(|other| &other.policy);
+        let limited =
+            policies.filter(|other| other.network == entry.policy.network && other.written.counts_steps());
+        limited.map(|other| other.id.uid.clone()).collect()
     }
 }
 
@@ -323,7 +334,7 @@ fn target_facts(
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.known_since),
-        start: fleet.find_start(entry, target, now, server),
+        start: entry.find_start(target, now, server),
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,

@@ -2,10 +2,9 @@
 //! for all roles: a process that has not worked since its start is left alone while anything shows that it advances. If nothing
 //! can show that, it gets the time that its software may need.
 
-use super::{Fleet, PolicyEntry, TargetEntry, seen::sync, snapshot::has_head};
+use super::{PolicyEntry, TargetEntry, seen::sync, snapshot::has_head};
 use crate::{
     health::HealthState,
-    plan::steps::Right,
     policy::{Policy, SourceKind},
     signal::{
         Fault, Mono, Server, Signal,
@@ -23,25 +22,19 @@ const COUNTS_WITHIN: u64 = 3 * 60_000;
 /// minutes or more on large ones (its issue 1536).
 const LONGEST_SCAN: u64 = 30 * 60_000;
 
-impl Fleet {
-    pub(super) fn find_start(
-        &self,
-        entry: &PolicyEntry,
-        target: &TargetEntry,
-        now: Mono,
-        server: Server,
-    ) -> Start {
-        let (policy, pod, answers) = (&entry.policy, &target.pod, &target.answers);
+impl PolicyEntry {
+    pub(super) fn find_start(&self, target: &TargetEntry, now: Mono, server: Server) -> Start {
+        let (policy, pod, answers) = (&self.policy, &target.pod, &target.answers);
         let fault = target.state.latest_values.fault;
         let progress = target.find_progress(policy, now).map(Start::Progresses);
         if let Some(until) = target.find_end_of_scan(policy, now, server) {
             return progress.unwrap_or(Start::Unseen(Some(until)));
         }
-        if !entry.answers.has_been_open(pod) && fault != Some(Fault::Hung) && !pod.is_pending() {
+        if !self.answers.has_been_open(pod) && fault != Some(Fault::Hung) && !pod.is_pending() {
             return Start::NoPodHasAnswered;
         }
         progress.unwrap_or_else(|| match answers.start(pod, fault) {
-            Start::Done if !self.is_granted(Right::Logs) && target.may_migrate(policy, now) => Start::Unseen(None),
+            Start::Done if target.may_migrate(policy, now) => Start::Unseen(None),
             Start::Done => {
                 let answer = answers.find_answer_deadline(pod, policy, target.state.health());
                 let end = answer.max(target.find_work_deadline(policy));
@@ -105,8 +98,8 @@ impl TargetEntry {
         (matches!(source.kind, SourceKind::Hermes(_)) && holds_requests).then(|| now.plus(left))
     }
 
-    /// Whether a node has shown no block and no other progress since its start. A migration may take hours, and only its log
-    /// tells it from a fault.
+    /// Whether a node has shown no block and no other progress since its start. A migration may take hours, and not every
+    /// one logs its progress.
     fn may_migrate(&self, policy: &Policy, now: Mono) -> bool {
         let (_, progress) = sync(&self.state.latest_values, policy.limits.evidence_max_age, now);
         let has_synced = matches!(progress, SyncFacts::MovedAt(at) if Some(at) > self.answers.first.map(|first| first.plus(PAUSE)));

@@ -242,17 +242,15 @@ impl Outages {
         }
     }
 
-    /// Decides what is sent about each outage, given what is being done. `pages`: whether the policy alerts about single
-    /// targets. Returns when the next alert is due if nothing changes.
+    /// Decides what is sent about each outage, given what is being done. Returns when the next alert is due if nothing changes.
     pub fn review(
         &mut self,
         snapshot: &PolicySnapshot,
-        pages: bool,
         handling: impl Fn(&str) -> Handling,
         now: Mono,
     ) -> Option<Mono> {
         let policy = &snapshot.policy;
-        self.pages = pages;
+        self.pages = policy.pages();
         let patience = patience(policy.role) + STEP_FIRST;
         // Validators have keys of their own, unless they are members of a failover group.
         let is_replaceable = policy.role != Role::Validator || policy.escalation.failover.is_some();
@@ -269,7 +267,7 @@ impl Outages {
 
             next = next.into_iter().chain(outage.ends_at().filter(|end| *end > now)).min();
             // A policy with a higher priority watches the pod, or the conflict has its own alert.
-            if !pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
+            if !self.pages || target.is_some_and(|target| !target.facts.rivals.is_empty()) {
                 if matches!(outage.page, Page::Notice | Page::Own) {
                     outage.page = Page::NotDue;
                 }

@@ -138,7 +138,10 @@ impl PolicySnapshot {
             step: claim.step,
             services: Vec::new(),
             simulated: false,
-            allowance: target.map_or_default(allow),
+            allowance: Allowance {
+                limited_policies: Some(&self.limited_policies),
+                ..target.map_or_default(allow)
+            },
             long_health: target.and_then(|target| target.facts.long_health(&self.policy, now)),
             // Twice `within`: a lock past its deadline is released only after a live read of its remediation anyway.
             deadline: now.server.plus(2 * within),

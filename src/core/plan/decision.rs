@@ -1,6 +1,10 @@
 //! Turns facts into a proposal or a refusal. Both are shown to the user.
 
-use super::{Facts, Guard, GuardResult, Step, all, escalation::is_a_detour, is_to_rejoin, next_steps, record};
+use super::{
+    Facts, Guard, GuardResult, Step, all,
+    escalation::{is_a_detour, keeps_dying},
+    is_to_rejoin, next_steps, record,
+};
 use crate::{
     health::{Finding, HealthState},
     pod::Place,
@@ -100,7 +104,8 @@ fn escalate(facts: &Facts<'_>) -> Decision {
             why: if facts.policy.escalation.page {
                 "every step was tried in this incident, and an alert was delivered".into()
             } else {
-                "every step was tried in this incident; no alert is sent: there is no step `page`, or no sink for it".into()
+                "every step was tried in this incident; no alert is sent: `page` is turned off, or has no sink"
+                    .into()
             },
             until: None,
         };
@@ -110,6 +115,10 @@ fn escalate(facts: &Facts<'_>) -> Decision {
     };
     let findings = || firing.iter().map(|finding| finding.evidence.as_str()).collect::<Vec<_>>().join("; ");
     let evidence = outage.diagnosis.as_ref().map_or_else(findings, ToString::to_string);
+    if step == Step::Restart && keeps_dying(facts) {
+        let is_possible = |later: &Step| *later != Step::Page && first_held(&all(facts, *later)).is_none();
+        step = steps.clone().find(is_possible).unwrap_or(step);
+    }
     let mut results = all(facts, step);
     let mut left = None;
     for next in steps {

@@ -32,28 +32,33 @@ pub(crate) fn dry_run_wait(facts: &Facts<'_>) -> Option<Blocked> {
     })
 }
 
-/// A second restart follows only a first that has helped, unless the policy asks for more.
 pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
-    if facts.target.only_reconnects {
+    if facts.target.only_reconnects || facts.target.by_hand {
         return None;
     }
+    if facts.allowance(Step::Restart).ignores_attempts(facts.policy) {
+        return restart_of_sibling_was_in_vain(facts);
+    }
+    restarts_do_not_last(facts)
+}
+
+fn restart_of_sibling_was_in_vain(facts: &Facts<'_>) -> Option<Blocked> {
+    facts.policy.escalation.restart.filter(|restart| restart.only_if_helped)?;
+    let sibling = facts.target.outage.restarted_in_vain.as_ref()?;
+    Blocked::because(format!(
+        "the restart of {sibling}, which has the same fault, changed nothing: check what both share"
+    ))
+}
+
+/// A second restart follows only a first that has helped, unless the policy asks for more.
+fn restarts_do_not_last(facts: &Facts<'_>) -> Option<Blocked> {
     let only_if_helped = facts.policy.escalation.restart.is_some_and(|restart| restart.only_if_helped);
-    let in_vain = current_record(facts).restarts > 0
-        && (facts.target.never_healthy || facts.target.restart_has_failed)
-        && !facts.target.by_hand;
-    exhausted(facts, Step::Restart)
+    let record = current_record(facts);
+    let in_vain = record.restarts > 0 && (facts.target.never_healthy || facts.target.restart_has_failed);
+    Tries::of(Step::Restart, &facts.policy.escalation, &record)
+        .and_then(|tries| describe_used_up(tries, Step::Restart))
         .or_else(|| failover_was_in_vain(facts))
-        .or_else(|| {
-            let sibling = facts
-                .target
-                .outage
-                .restarted_in_vain
-                .as_ref()
-                .filter(|_| only_if_helped && !facts.target.by_hand)?;
-            Blocked::because(format!(
-                "the restart of {sibling}, which has the same fault, changed nothing: check what both share"
-            ))
-        })
+        .or_else(|| restart_of_sibling_was_in_vain(facts))
         .or_else(|| {
             let has_helped = !facts.target.restart_has_failed && facts.target.past.work_since_restart > Some(0);
             Blocked::because(if has_helped {
@@ -68,7 +73,7 @@ pub(crate) fn restarts_exhausted(facts: &Facts<'_>) -> Option<Blocked> {
 
 fn has_returned_at_once(facts: &Facts<'_>) -> Option<Blocked> {
     let past = &facts.target.past;
-    let is_exempt = past.is_standby || facts.target.by_hand || facts.policy.written.attempts;
+    let is_exempt = past.is_standby || facts.policy.written.attempts;
     past.work_since_restart.filter(|work| {
         *work < time_of_relapse(facts.policy.role) && !is_exempt && current_record(facts).restarts > 0
     })?;
@@ -86,8 +91,15 @@ pub(crate) fn failover_was_in_vain(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// Whether no attempt of a step is left in this incident.
 pub(super) fn exhausted(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
-    let tries = Tries::of(step, &facts.policy.escalation, &current_record(facts)).filter(Tries::used_up)?;
-    let name = step.name();
+    describe_used_up(count_tries(facts, &current_record(facts), step)?, step)
+}
+
+fn count_tries(facts: &Facts<'_>, record: &SlotRecord, step: Step) -> Option<Tries> {
+    Some(Tries::of(step, &facts.policy.escalation, record)?.relax(facts.policy, &facts.allowance(step)))
+}
+
+fn describe_used_up(tries: Tries, step: Step) -> Option<Blocked> {
+    let (tries, name) = (Some(tries).filter(Tries::used_up)?, step.name());
     let what = if step == Step::Restart { name } else { "step" };
     Blocked::because(if tries.exhausted {
         format!("the result of the last {what} could not be verified: check the node yourself")
@@ -98,11 +110,11 @@ pub(super) fn exhausted(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
 
 /// Whether the slot is in the cooldown after the last step of this kind.
 pub(crate) fn cooldown(facts: &Facts<'_>, step: Step) -> Option<Blocked> {
-    let tries = Tries::of(step, &facts.policy.escalation, &current_record(facts))?;
+    let tries = count_tries(facts, &current_record(facts), step)?;
     if let Some(held) = dry_run_wait(facts) {
         return Some(held);
     }
-    held_until(facts, tries.rests_until().filter(|_| !facts.allowance(step).skips_cooldown)?, |left| {
+    held_until(facts, tries.rests_until()?, |left| {
         let most = if step.disrupts() && tries.attempts < u32::MAX {
             format!(" of {}", tries.attempts)
         } else {
@@ -129,8 +141,12 @@ pub fn next_steps(facts: &Facts<'_>) -> Vec<Step> {
 
 /// For a disruptive step. A node that follows another chain may be the one that is right: an operator decides.
 pub(crate) fn has_attempt_left(facts: &Facts<'_>, record: &SlotRecord, step: Step) -> bool {
-    let tries = Tries::of(step, &facts.policy.escalation, record);
-    !facts.target.health.quarantined() && tries.is_some_and(|tries| !tries.used_up())
+    !facts.target.health.quarantined() && count_tries(facts, record, step).is_some_and(|tries| !tries.used_up())
+}
+
+/// Whether only its death lets the target be restarted once more. A later step may repair it for longer.
+pub(super) fn keeps_dying(facts: &Facts<'_>) -> bool {
+    facts.target.past.is_dead && restarts_exhausted(facts).is_none() && restarts_do_not_last(facts).is_some()
 }
 
 /// Whether another pod may take over while a restart stays due: the pod cannot be restarted now because its node is lost, it

@@ -2,6 +2,7 @@
 
 mod details;
 mod json;
+pub mod label_admission;
 mod pinned_images;
 mod probe;
 pub mod readiness;

@@ -210,7 +210,7 @@ pub(super) fn escalation(
         restart: written.restart.as_ref().map(|step| restart(step, base.restart)).transpose()?,
         job: written.job.as_ref().map(|step| job(step, signs)).transpose()?,
         failover: written.failover.as_ref().map(|step| failover(step, signs)).transpose()?,
-        page: written.page.is_some(),
+        page: written.page.as_ref().and_then(|page| page.enabled).unwrap_or(true),
     })
 }
 

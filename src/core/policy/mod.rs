@@ -286,7 +286,7 @@ impl Rule {
 impl Policy {
     /// Whether it alerts about single targets.
     pub fn pages(&self) -> bool {
-        self.mode.acts() && self.escalation.page
+        self.escalation.page
     }
 
     pub fn identity(&self) -> PolicyIdentity {

@@ -12,6 +12,11 @@ const PRINTED_BUDGET: [(i32, u64); 2] = [(6, 3_600_000), (10, 86_400_000)];
 const MEMBER_LABEL: &str = "mainstay.dev/signer";
 
 impl Written {
+    /// Whether one of these limits is based on earlier steps.
+    pub const fn counts_steps(self) -> bool {
+        self.attempts || self.cooldown || self.budget || self.budget_per_target || self.storm
+    }
+
     /// The value of the annotation [`FILLED_DEFAULTS`].
     pub fn list_unwritten_limits(self) -> String {
         let limits = [

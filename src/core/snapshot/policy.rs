@@ -1,6 +1,6 @@
 //! A policy with its targets.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use super::{ChainFacts, Inspection, JoinedFacts, Live, Recurrence, Results, Rollout, TargetFacts, UpgradeFacts};
 use crate::{
@@ -20,6 +20,8 @@ pub struct PolicySnapshot {
     /// How many more targets there are than a while ago.
     pub new_targets: u32,
     pub results: Results,
+    /// The policies (uids) on its network whose written limits depend on the ledger. Only while it has a step to take.
+    pub limited_policies: BTreeSet<String>,
     /// Its failover group, if it fails over first.
     pub group: Option<GroupView>,
     /// For the step `dialPeers`.
@@ -97,6 +99,8 @@ pub struct GroupView {
     pub follows_planned_switch: bool,
     /// The active signer signs only above this height. It rises within a term if its process is killed.
     pub floor: u64,
+    /// While the API server is away: the last height that the active signer is known to have reserved. It signs none above.
+    pub last_reserved: Option<u64>,
 }
 
 #[derive(Clone, Debug)]

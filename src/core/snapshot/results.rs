@@ -33,8 +33,10 @@ pub type Results = BTreeMap<String, StepResult>;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum StepResult {
-    /// A restart that is under way, has failed, or whose fault has returned soon.
+    /// A restart that is under way, or after which its replica has not worked.
     Unproven,
+    /// A restart after which its replica has worked, and failed again soon.
+    Relapsed,
     /// A restart whose replica works, and has not for long yet.
     Works,
     /// A restart or a failover.
@@ -48,6 +50,9 @@ pub enum StepResult {
 pub struct PastFacts {
     /// Whether it serves, signs or relays nothing, so that a restart takes no capacity.
     pub is_idle: bool,
+    /// Whether its process has worked, and is now shown to hang or to be gone. A liveness probe would restart it every time.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_dead: bool,
     /// Whether another member of its failover group signs.
     pub is_standby: bool,
     /// The latest time from which it has worked for [`time_to_have_helped`].

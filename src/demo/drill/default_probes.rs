@@ -4,6 +4,8 @@
 
 use std::collections::BTreeMap;
 
+use serde_json::{Value, json};
+
 use super::{SECOND, fleet::Fleet, node::Moment};
 
 const PERIOD: u64 = 10 * SECOND;
@@ -16,6 +18,11 @@ pub(super) struct DefaultProbes {
     /// When the kubelet has sent SIGTERM, by node.
     terminated_at: BTreeMap<usize, u64>,
     random: fastrand::Rng,
+}
+
+/// As a container has it.
+pub(super) fn describe_probe(port: &Value) -> Value {
+    json!({"httpGet": {"port": port}, "periodSeconds": PERIOD / SECOND, "failureThreshold": FAILURE_THRESHOLD})
 }
 
 impl DefaultProbes {

@@ -74,6 +74,7 @@ pub(crate) enum Fault {
     PolicyChanged {
         spec: Map<String, Value>,
     },
+    PolicyDeleted {},
     ChainHalt {},
     Upgrade(PlannedUpgrade),
     ApiDown {},
@@ -173,7 +174,8 @@ impl Fault {
             | Self::Rollout { .. }
             | Self::ScaledToZero {}
             | Self::Reapplied {}
-            | Self::PolicyChanged { .. } => Scope::Workload,
+            | Self::PolicyChanged { .. }
+            | Self::PolicyDeleted {} => Scope::Workload,
             Self::ChainHalt {} | Self::Upgrade(_) => Scope::Chain,
             Self::ApiDown {}
             | Self::ApiSlow { .. }
@@ -194,6 +196,7 @@ impl Fault {
                 | Self::ImagePatched { .. }
                 | Self::SnapshotTaken {}
                 | Self::PolicyChanged { .. }
+                | Self::PolicyDeleted {}
                 | Self::Upgrade(_)
                 | Self::Reapplied {}
                 | Self::OperatorKilled { .. }

@@ -37,6 +37,9 @@ pub struct Drill {
     pub(super) within: Goals,
     #[serde(rename = "for", default = "seconds::<2400>")]
     pub(super) length: Duration,
+    /// Whether the pods have a default liveness probe beside Mainstay. The fleet then has to do as well as with that alone.
+    #[serde(default)]
+    pub(super) keeps_probes: bool,
     #[serde(skip)]
     pub(super) has_default_rights: bool,
     #[serde(skip)]

@@ -121,8 +121,13 @@ pub(super) fn installation(drill: &Drill, workload: &Workload) -> Vec<Value> {
         } else {
             image.into()
         };
-        json!({"name": name, "image": image, "ports": ports(drill, of), "args": of.args,
-            "terminationMessagePolicy": if drill.has_default_rights { "File" } else { "FallbackToLogsOnError" }})
+        let mut container = json!({"name": name, "image": image, "ports": ports(drill, of), "args": of.args,
+            "terminationMessagePolicy": if drill.has_default_rights { "File" } else { "FallbackToLogsOnError" }});
+        if drill.keeps_probes {
+            container["livenessProbe"] =
+                super::default_probes::describe_probe(&container["ports"][0]["containerPort"]);
+        }
+        container
     });
     let sidecars = workload
         .sidecars

@@ -85,6 +85,8 @@ pub enum Promise {
     RepairsWhatIsRepairable,
     #[serde(rename = "H4")]
     NoHarm,
+    #[serde(rename = "H8")]
+    NeverWorse,
 }
 
 #[derive(Clone, Copy, Debug, Default, Serialize)]
@@ -186,6 +188,7 @@ impl fmt::Display for Promise {
             Self::NeverSilent => "H2 (never silent)",
             Self::RepairsWhatIsRepairable => "H3 (repair what is repairable)",
             Self::NoHarm => "H4 (no harm, no false success)",
+            Self::NeverWorse => "H8 (never worse than without Mainstay)",
         })
     }
 }

@@ -54,17 +54,22 @@ const READS_EVERY: u64 = 5 * SECOND;
 
 /// Runs a drill to its end on this thread. The same `seed` gives the same run.
 pub fn run(drill: &Drill, seed: u64) -> Result<Report, DemoError> {
-    let mut report = play(drill, seed, None)?;
-    if drill.is_compared {
-        report.service.lost_with_probes_alone =
-            Some(play(drill, seed, Some(DefaultProbes::new(seed)))?.service.lost);
+    let mut report = play(drill, seed, true)?;
+    if drill.is_compared || drill.keeps_probes {
+        report.service.lost_with_probes_alone = Some(play(drill, seed, false)?.service.lost);
+    }
+    if drill.keeps_probes {
+        super::referee::compare_with_probes(&mut report);
     }
     Ok(report)
 }
 
-fn play(drill: &Drill, seed: u64, probes: Option<DefaultProbes>) -> Result<Report, DemoError> {
+fn play(drill: &Drill, seed: u64, has_mainstay: bool) -> Result<Report, DemoError> {
     virtual_time::run(async {
-        let mut run = Run { probes, ..Run::new(drill, seed)? };
+        let mut run = Run::new(drill, seed)?;
+        if !has_mainstay {
+            (run.has_mainstay, run.probes) = (false, Some(DefaultProbes::new(seed)));
+        }
         loop {
             let now = run.play_a_second().await?;
             if run.is_at_the_end() || (run.fleet.is_quiet() && run.referee.calm_for(now) >= CALM) {
@@ -114,7 +119,7 @@ pub(super) struct Run<'a> {
     /// The workloads that have no pods.
     scaled_down: BTreeSet<usize>,
     notices_read: usize,
-    /// They take the place of Mainstay.
+    has_mainstay: bool,
     probes: Option<DefaultProbes>,
 }
 
@@ -174,7 +179,8 @@ impl<'a> Run<'a> {
             container_restarts: ContainerRestarts::default(),
             scaled_down,
             notices_read: 0,
-            probes: None,
+            has_mainstay: true,
+            probes: drill.keeps_probes.then(|| DefaultProbes::new(seed)),
         })
     }
 
@@ -254,7 +260,8 @@ impl<'a> Run<'a> {
         self.run_scripts(&listed, at);
         if let Some(probes) = &mut self.probes {
             probes.advance(&mut self.fleet, at);
-        } else if now >= OPERATOR_STARTS {
+        }
+        if self.has_mainstay && now >= OPERATOR_STARTS {
             self.control_plane.apply(&self.cluster, &self.fleet.shared_faults).map_err(std::io::Error::other)?;
         }
         if now >= ZERO {
@@ -350,6 +357,12 @@ impl<'a> Run<'a> {
             }
             (Fault::Rollout { image }, _) => self.change_template(index, image.as_deref(), now),
             (Fault::PolicyChanged { spec }, _) => merge(&manifests::policy(drill, workload), json!(spec)),
+            (Fault::PolicyDeleted {}, _) => {
+                self.referee.note_deleted_policy(index);
+                // The event happens to each of its pods.
+                drop(self.cluster.api.delete(&manifests::policy(drill, workload)));
+                Ok(())
+            }
             (Fault::Reapplied {}, _) => manifests::installation(drill, workload)
                 .iter()
                 .try_for_each(|object| merge(object, object["spec"].clone())),

@@ -253,7 +253,9 @@ fn check_targets(drill: &Drill, event: &Event) -> Result<(), String> {
             Fault::DiskFills { .. } | Fault::SnapshotTaken {} => {
                 (workload.owner == Owner::StatefulSet && !workload.same_pod, "a StatefulSet")
             }
-            Fault::PolicyChanged { .. } => (workload.is_watched(), "a workload with a policy"),
+            Fault::PolicyChanged { .. } | Fault::PolicyDeleted {} => {
+                (workload.is_watched(), "a workload with a policy")
+            }
             Fault::NeedsMemory { .. } | Fault::ImagePatched { .. } => {
                 (!workload.same_pod, "the first container of a pod")
             }

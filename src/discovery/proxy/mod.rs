@@ -10,7 +10,7 @@ use mainstay_core::{
 use mainstay_resources::{IN_ROTATION, PROXY_OF, policy::PortName};
 use serde_json::{Value, json};
 
-use super::{Inventory, Workload, examine::Component, yaml::format_document};
+use super::{Inventory, Workload, examine::Component, labels::advise_label, yaml::format_document};
 
 pub(crate) mod ingress;
 
@@ -135,6 +135,12 @@ fn describe_proxy(
         return Err("its namespace or the name of its policy is no valid label".into());
     }
     if !workload.has_readiness_gate() {
+        if !inventory.will_give_label(workload, IN_ROTATION) {
+            return Err(format!(
+                "its new pods would be reached only while Mainstay runs: {}",
+                advise_label(workload, IN_ROTATION)
+            ));
+        }
         pods[IN_ROTATION] = "true".into();
     }
     let (labels, headless) = (json!({PROXY_OF: policy}), format!("{name}-pods"));
@@ -215,7 +221,7 @@ impl Proxies {
                 Err(why) => proxies.notes.push(format!("{namespace}/{workload} gets no proxy: {why}")),
                 Ok(objects) => {
                     let workload = component.workload;
-                    let takes_part = workload.has_label_in_template
+                    let takes_part = workload.has_label_in_template()
                         || workload.labelled_pods > 0
                         || workload.has_readiness_gate();
                     if !takes_part {

@@ -6,13 +6,14 @@ use mainstay_core::client::Software;
 use mainstay_resources::{SERVING, policy::Matching};
 use serde_json::{Value, json};
 
-use crate::{Inventory, examine::Component, pairs::Pair, text, yaml::Resource};
+use crate::{Inventory, examine::Component, labels::advise_label, pairs::Pair, text, yaml::Resource};
 
 /// Names, and the usual numbers.
 const PORTS: [(&str, u16); 2] = [("rpc", 26657), ("grpc", 9090)];
 
 /// Changes the matching of those pairs, and returns the places of their nodes. `watched`: the policies that exist.
 pub(crate) fn choose_upstreams(
+    inventory: &Inventory,
     pairs: &mut [Pair],
     components: &[Component<'_>],
     watched: &[Option<&Value>],
@@ -24,6 +25,7 @@ pub(crate) fn choose_upstreams(
             && watched[pair.user].is_none()
             && nodes.guess.software == Software::CometBft
             && nodes.can_be_rerouted()
+            && inventory.will_give_label(nodes.workload, SERVING)
             && nodes.workload.namespace == relayer.workload.namespace
             && watched[pair.needed].is_none_or(has_step)
     };
@@ -84,7 +86,9 @@ pub(crate) fn describe_upstreams(
         if pair.matching.value != Matching::Serving {
             let is_possible =
                 nodes.can_be_rerouted() && nodes.workload.namespace == components[pair.user].workload.namespace;
-            let what = if is_possible {
+            let what = if is_possible && !inventory.will_give_label(nodes.workload, SERVING) {
+                format!("{}, and run `mainstay discover` again", advise_label(nodes.workload, SERVING))
+            } else if is_possible {
                 format!("add `switchUpstream: {{}}` to the steps of the policy {policy}")
             } else {
                 "it needs a policy in its own namespace for two or more full nodes, with the step switchUpstream"

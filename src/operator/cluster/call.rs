@@ -1,4 +1,4 @@
-//! One request to the API server: with a deadline, without a retry, and with a classified answer.
+//! One request to the API server: with a deadline, and with a classified answer.
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{

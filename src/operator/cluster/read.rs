@@ -2,9 +2,10 @@
 
 use std::fmt::Display;
 
-use futures::future::try_join;
+use futures::future::{try_join, try_join3};
 use k8s_openapi::api::{
     apps::v1::StatefulSet,
+    coordination::v1::Lease,
     core::v1::{ConfigMap, Node, Pod},
 };
 use kube::{
@@ -24,15 +25,16 @@ use super::{
     failover, job, services,
 };
 
-/// The annotation on the emergency stop's `ConfigMap` that stops all actions. Its value is the reason.
+/// The annotation that stops all actions. Its value is the reason.
 pub const STOP_ANNOTATION: &str = "mainstay.dev/stop";
 
-/// The `ConfigMap` of the emergency stop.
+/// The objects of the emergency stop: a `ConfigMap` of the chart, and the leader's Lease, which no tool replaces.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StopRef {
     /// The operator's namespace.
     pub namespace: String,
     pub name: String,
+    pub lease: String,
 }
 
 /// What else a decision needs besides the pod, its workload and its node.
@@ -48,7 +50,7 @@ pub struct Also<'a> {
     pub group: Option<GroupRef<'a>>,
 }
 
-/// Reads the pod, its workload, its node, what `also` asks for, and last, right before the action, the emergency stop. A
+/// Reads the pod, its workload, its node, the emergency stop, and what `also` asks for. A
 /// read without resourceVersion is a quorum read, so each is current. Ages are relative to `now`; `protected` says whether a
 /// pod belongs to Mainstay or to the cluster itself.
 pub async fn read_live(
@@ -60,37 +62,35 @@ pub async fn read_live(
     also: Also<'_>,
     protected: &(dyn Fn(&PodView) -> bool + Sync),
 ) -> Result<Live, Failed> {
-    let found = read_pod(actuator, namespace, pod).await?;
-    // A check is too old to act on after ten seconds, so on a slow API server its reads must not wait for each other.
-    let surroundings = async {
-        match &found {
-            Some(_) if also.only_pod => Ok((WorkloadFacts::Settled, NodeFacts::Ready)),
-            Some(pod) => Box::pin(try_join(read_workload(actuator, pod), read_node(actuator, pod))).await,
-            None => Ok((WorkloadFacts::Settled, NodeFacts::Unfit("the pod does not exist".into()))),
-        }
-    };
-    let ((workload, node), stop) = Box::pin(try_join(surroundings, read_stop(actuator, stop))).await?;
-    let pod = match found {
-        Some(pod) => {
-            let mut facts = facts(&pod, now, protected(&pod));
-            if let Some(services) = also.services
-                && facts.rotation.place != Place::Nowhere
-            {
-                facts.rotation.services = Services::Read(services.read_endpoints(actuator, &pod).await?);
+    let of_pod = async {
+        let found = read_pod(actuator, namespace, pod).await?;
+        let surroundings = async {
+            match &found {
+                Some(_) if also.only_pod => Ok((WorkloadFacts::Settled, NodeFacts::Ready)),
+                Some(pod) => Box::pin(try_join(read_workload(actuator, pod), read_node(actuator, pod))).await,
+                None => Ok((WorkloadFacts::Settled, NodeFacts::Unfit("the pod does not exist".into()))),
             }
-            PodFacts::Present(facts)
-        }
-        None => PodFacts::Gone,
+        };
+        let with_endpoints = async {
+            let Some(pod) = &found else { return Ok(PodFacts::Gone) };
+            let mut facts = facts(pod, now, protected(pod));
+            if let Some(services) = also.services.filter(|_| facts.rotation.place != Place::Nowhere) {
+                facts.rotation.services = Services::Read(services.read_endpoints(actuator, pod).await?);
+            }
+            Ok(PodFacts::Present(facts))
+        };
+        Box::pin(try_join3(surroundings, read_stop(actuator, stop), with_endpoints)).await
     };
-    let cron_job = match also.cron_job {
-        Some((name, own)) => job::read_cron_job(actuator, namespace, name, own).await?,
-        None => CronJobFacts::Unread,
+    let cron_job = async {
+        let Some((name, own)) = also.cron_job else { return Ok(CronJobFacts::Unread) };
+        job::read_cron_job(actuator, namespace, name, own).await
     };
-    let group = match also.group {
-        Some(of) => failover::read_group(actuator, namespace, of).await?,
-        None => GroupFacts::Unread,
+    let group = async {
+        let Some(of) = also.group else { return Ok(GroupFacts::Unread) };
+        failover::read_group(actuator, namespace, of).await
     };
-
+    // A check is too old to act on after ten seconds, so on a slow API server its reads must not wait for each other.
+    let (((workload, node), stop, pod), cron_job, group) = Box::pin(try_join3(of_pod, cron_job, group)).await?;
     Ok(Live { stop, pod, workload, node, cron_job, group, peers: PeerView::Unread })
 }
 
@@ -219,14 +219,20 @@ fn unfit(node: Option<&Node>) -> Option<&'static str> {
 /// A missing `ConfigMap` counts as an active emergency stop.
 pub async fn read_stop(actuator: &Client, stop: &StopRef) -> Result<Stop, Failed> {
     let maps: Api<PartialObjectMeta<ConfigMap>> = Api::namespaced(actuator.clone(), &stop.namespace);
-    let Some(map) = find("read the emergency stop", maps.get(&stop.name)).await? else {
+    let leases: Api<PartialObjectMeta<Lease>> = Api::namespaced(actuator.clone(), &stop.namespace);
+    let doing = "read the emergency stop";
+    let both = try_join(find(doing, maps.get(&stop.name)), find(doing, leases.get(&stop.lease)));
+    let (Some(map), lease) = Box::pin(both).await? else {
         return Ok(Stop::Stopped(format!("its ConfigMap {stop} does not exist")));
     };
-    Ok(match map.annotations().get(STOP_ANNOTATION) {
-        None => Stop::Go,
-        Some(why) if why.is_empty() => Stop::Stopped("no reason was given".into()),
-        Some(why) => Stop::Stopped(super::outcome::bounded(why)),
-    })
+    Ok(
+        match map.annotations().get(STOP_ANNOTATION).or_else(|| lease.as_ref()?.annotations().get(STOP_ANNOTATION))
+        {
+            None => Stop::Go,
+            Some(why) if why.is_empty() => Stop::Stopped("no reason was given".into()),
+            Some(why) => Stop::Stopped(super::outcome::bounded(why)),
+        },
+    )
 }
 
 impl Display for StopRef {

@@ -72,9 +72,22 @@ pub async fn open_gate(
     ))
 }
 
-/// The pods of a namespace, or of all, whose readiness gate Mainstay has closed. No selector finds them, so every pod is
-/// read, page by page.
+/// The pods of a namespace, or of all, whose readiness gate Mainstay has closed.
 pub(super) async fn shut(client: &Client, namespace: Option<&str>) -> Result<Vec<PodView>, kube::Error> {
+    let is_shut = |pod: &PodView| {
+        let rotation = pod.rotation(Server(0));
+        let ours = rotation.switch == Switch::Gate && !rotation.by.is_empty();
+        ours && rotation.place == Place::Out && !pod.terminating
+    };
+    list_pods(client, namespace, is_shut).await
+}
+
+/// For pods that no selector finds: every pod is read, page by page.
+pub(super) async fn list_pods(
+    client: &Client,
+    namespace: Option<&str>,
+    is_wanted: impl Fn(&PodView) -> bool,
+) -> Result<Vec<PodView>, kube::Error> {
     let request = Request::new(Pod::url_path(&(), namespace));
     let mut params = ListParams::default().limit(PAGE);
     let mut found = Vec::new();
@@ -87,11 +100,7 @@ pub(super) async fn shut(client: &Client, namespace: Option<&str>) -> Result<Vec
             page => page?,
         };
         let page: ObjectList<PodView> = serde_json::from_str(&page).map_err(kube::Error::SerdeError)?;
-        found.extend(page.items.into_iter().filter(|pod| {
-            let rotation = pod.rotation(Server(0));
-            let ours = rotation.switch == Switch::Gate && !rotation.by.is_empty();
-            ours && rotation.place == Place::Out && !pod.terminating
-        }));
+        found.extend(page.items.into_iter().filter(&is_wanted));
         match page.metadata.continue_.filter(|token| !token.is_empty()) {
             Some(token) => params = params.continue_token(&token),
             None => return Ok(found),

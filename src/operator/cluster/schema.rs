@@ -4,7 +4,10 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::CustomRe
 use kube::{Api, Client, ResourceExt, core::PartialObjectMeta};
 use mainstay_resources::{SCHEMA, SCHEMA_ANNOTATION};
 
-use super::clients::{DEADLINE, deadline};
+use super::{
+    Outcome, Verb,
+    clients::{DEADLINE, deadline},
+};
 
 /// The required CRDs.
 const NAMES: [&str; 8] = [
@@ -24,8 +27,10 @@ pub enum Schema {
     /// Newer: a later version is or was installed, and may have written objects that this build cannot read.
     Later,
     Older(String),
-    /// Not installed or not readable.
+    /// Not installed, or not to be read.
     Missing(String),
+    /// The API server has not answered, which says nothing about them.
+    Unknown(String),
 }
 
 pub async fn read_schema(client: &Client) -> Schema {
@@ -34,7 +39,11 @@ pub async fn read_schema(client: &Client) -> Schema {
     for name in NAMES {
         let found = match deadline(DEADLINE, api.get(name)).await {
             Ok(found) => found,
-            Err(error) => return Schema::Missing(format!("CustomResourceDefinition {name}: {error}")),
+            Err(error) => {
+                let is_answer = matches!(Outcome::of(Verb::Read, &error), Outcome::Gone | Outcome::Refused(_));
+                let why = format!("CustomResourceDefinition {name}: {error}");
+                return if is_answer { Schema::Missing(why) } else { Schema::Unknown(why) };
+            }
         };
         let version = found.annotations().get(SCHEMA_ANNOTATION).and_then(|version| version.parse::<u32>().ok());
         if version.is_none_or(|version| version < SCHEMA) {

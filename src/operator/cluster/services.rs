@@ -45,6 +45,10 @@ pub async fn read_upstream_services(actuator: &Client, pod: &PodView) -> Result<
 }
 
 impl ServiceList {
+    pub fn all(&self) -> &[Service] {
+        &self.0
+    }
+
     /// Those that send requests to this pod while it is in rotation, by name.
     pub(super) async fn read_endpoints(
         &self,
@@ -168,7 +172,7 @@ fn chooses(service: &Service, pod: &PodView) -> bool {
 }
 
 /// Whether a Service selects the pod if, and only if, this label is true.
-fn selects_by(service: &Service, pod: &PodView, label: &str) -> bool {
+pub(super) fn selects_by(service: &Service, pod: &PodView, label: &str) -> bool {
     service.spec.as_ref().and_then(|spec| spec.selector.as_ref()).is_some_and(|selector| {
         selector.get(label).is_some_and(|value| value == "true")
             && selector.iter().all(|(key, value)| key == label || pod.labels.get(key) == Some(value))

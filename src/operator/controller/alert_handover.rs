@@ -30,12 +30,13 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
     ctx.notifier.expect_inheritance();
     loop {
         let mut pause = EVERY;
-        if !ctx.leads() || ctx.notifier.awaits_inheritance() {
+        if !ctx.alerts() || ctx.notifier.awaits_inheritance() {
             stored = None;
         }
-        if !ctx.leads() {
+        if !ctx.alerts() {
             ctx.notifier.expect_inheritance();
-        } else if ctx.stores.waiting().is_none()
+        } else if ctx.leads()
+            && ctx.stores.waiting().is_none()
             && let Err(error) = update(&ctx, &list, &mut stored, &mut uninstalling).await
         {
             tracing::warn!("{error}");

@@ -53,14 +53,15 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
         let key = Key { namespace: policy.id.namespace.clone(), name: step.group.clone() };
         let seen = ctx.known.signing_floors().get(&key).copied();
         let seen = seen.filter(|(epoch, _)| status.epoch == i64::try_from(*epoch).ok()).map(|(_, floor)| floor);
+        let record = at_arbiter.or(identity);
+        let record = record.as_ref().and_then(|identity| identity.status.as_ref());
         GroupView {
             signer: signer.and_then(|member| member.pod.clone()),
             epoch: status.epoch.unwrap_or(0),
-            floor: at_arbiter
-                .or(identity)
-                .and_then(|identity| u64::try_from(identity.status.as_ref()?.floor).ok())
-                .max(seen)
-                .unwrap_or(0),
+            floor: record.and_then(|record| u64::try_from(record.floor).ok()).max(seen).unwrap_or(0),
+            last_reserved: record
+                .filter(|_| ctx.known.alerting.was_leaderless_lately(ctx.clock.mono()))
+                .and_then(|record| u64::try_from(record.ceiling).ok()),
             follows_planned_switch: policy.escalation.rollout.is_some()
                 && ctx.stores.remediations.list().iter().any(|entry| {
                     entry.serves(&policy.id)

@@ -154,7 +154,7 @@ impl Stores {
     pub async fn wait_until_listed(&self) {
         tokio::join!(self.networks.ready(), self.policies.ready(), self.remediations.ready(), self.pods.ready());
         if let Some(failover) = &self.failover {
-            failover.groups.ready().await;
+            tokio::join!(failover.groups.ready(), failover.identities.ready());
         }
     }
 
@@ -201,10 +201,12 @@ pub struct Known {
     evidence: Mutex<BTreeMap<String, (String, Mono)>>,
     written_at: Mutex<BTreeMap<Key, Mono>>,
     signing_floors: Mutex<BTreeMap<Key, (u64, u64)>>,
+    pub(super) alerting: super::alerting::Alerting,
     pub(super) reads: super::shared_reads::SharedReads,
     pub(super) live_checks: super::live_checks::LiveChecks,
     pub(super) commits: super::recent_commits::RecentCommits,
     pub(super) service_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::ServiceObstacle>,
+    pub(super) dependent_services: super::obstacles::Obstacles<String>,
     pub(super) eviction_obstacles: super::obstacles::Obstacles<mainstay_core::limitations::EvictionObstacle>,
     pub(super) growth_trials: super::growth_trials::GrowthTrials,
     /// Pods for which the Event `GateNotOpened` was already sent.
@@ -295,6 +297,11 @@ impl Context {
     /// Whether this replica is the leader right now.
     pub fn leads(&self) -> bool {
         self.lead.leads(self.clock.mono())
+    }
+
+    /// Whether this replica sends the alerts: as the leader, or while there is none.
+    pub fn alerts(&self) -> bool {
+        self.leads() || self.known.alerting.is_on_duty(self.clock.mono())
     }
 
     /// A policy with its targets, and whether the other networks that it needs have a running remediation.

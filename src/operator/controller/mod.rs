@@ -2,6 +2,7 @@
 //! them.
 
 mod alert_handover;
+mod alerting;
 mod back_off;
 mod caches;
 mod chain_nodes;

@@ -17,7 +17,7 @@ const TICK: u64 = 30_000;
 
 /// Reconciles one network. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
-    if !ctx.leads() {
+    if !ctx.alerts() {
         return None;
     }
     let now = ctx.now();
@@ -43,6 +43,12 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
     };
     if !ctx.installation.looks_after_any(&snapshot.plan.allowed_namespaces) {
         return None;
+    }
+    if !ctx.leads() {
+        if !ctx.is_foreign(&name) {
+            report::network(&ctx, &object, &snapshot, now).await;
+        }
+        return Some(TICK);
     }
     let known = ctx.known.ledger(&name);
     let claim = |record: &NetworkLedgerSpec| {
@@ -70,6 +76,9 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
         Err(error) => {
             tracing::warn!(network = name, %error, "could not read the ledger");
             report::reconcile_error(&ctx.metrics, "network", "read");
+            if known.spec.installation == ctx.installation.name && !ctx.is_foreign(&name) {
+                report::network(&ctx, &object, &snapshot, now).await;
+            }
             return Some(TICK);
         }
     };

@@ -177,7 +177,9 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         })
         .collect();
     let now = ctx.clock.mono();
-    let age = ctx.clients.cache_age.age("pods", now).unwrap_or(0);
+    // Without the API server no pod is replaced, and polls show the rest. Otherwise its outage would be that of every target.
+    let is_frozen = ctx.known.alerting.was_leaderless_lately(now);
+    let age = ctx.clients.cache_age.age("pods", now).filter(|_| !is_frozen).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
     let pods = probes.replicas.assign(ctx.stores.pods.list(), ctx.stores.remediations.list());
     // Before any probe starts: a new pod may have the address of one that had a credential.
@@ -223,7 +225,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     for policy in &policies {
         commits::note_group(ctx, policy);
     }
-    probes.follows.set(!ctx.leads());
+    probes.follows.set(!ctx.alerts());
     ctx.poll_threads.enter(|| probes.follow(wanted, &networks, stop));
     let searches = ctx.fleet().list_port_searches();
     ports::forget_outdated(ctx, &stored, &searches);

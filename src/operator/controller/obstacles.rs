@@ -14,7 +14,10 @@ use mainstay_core::{
 };
 
 use super::context::Context;
-use crate::cluster;
+use crate::cluster::{
+    self, Verb,
+    clients::{DEADLINE, deadline},
+};
 
 /// Milliseconds.
 const READ_EVERY: u64 = 600_000;
@@ -61,10 +64,11 @@ impl<T: Clone> Obstacles<T> {
         } else {
             READ_EVERY
         };
-        if self
-            .lock()
-            .get(&key)
-            .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.are_steps_waiting())
+        if ctx.leads()
+            && self
+                .lock()
+                .get(&key)
+                .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.are_steps_waiting())
         {
             let found = read.await.unwrap_or_else(|_| self.get(&key));
             self.lock().insert(key.clone(), (now, found));
@@ -83,6 +87,19 @@ pub async fn read_service_obstacle(
     let first = snapshot.targets.iter().find(|target| matters && target.live.pod.place() != Place::Nowhere)?;
     let read = async { Ok(ctx.list_services(&first.pod.namespace).await?.find_obstacle(&first.pod)) };
     ctx.known.service_obstacles.refresh(ctx, snapshot, now, Box::pin(read)).await
+}
+
+/// Whether clients depend on Mainstay for the successor of the first pod.
+pub async fn read_dependent_service(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<String> {
+    let steps = &snapshot.policy.escalation;
+    let gives_label = steps.switch_upstream.is_some() || steps.reroute.is_some_and(|reroute| reroute.add_label);
+    let pod = &snapshot.targets.first().filter(|_| gives_label)?.pod;
+    let read = async {
+        let services = ctx.list_services(&pod.namespace).await?;
+        let found = cluster::find_dependent_service(&ctx.clients.actuator, services.all(), pod, true);
+        deadline(DEADLINE, found).await.map_err(|error| cluster::Failed::of("read a workload", Verb::Read, &error))
+    };
+    ctx.known.dependent_services.refresh(ctx, snapshot, now, Box::pin(read)).await
 }
 
 /// That of the first pod.

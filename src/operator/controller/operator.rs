@@ -12,7 +12,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
-    Options,
+    Options, alerting,
     caches::{CountRestarts, scope, watch_all},
     clocks,
     context::{Context, Queues},
@@ -163,7 +163,11 @@ impl Operator {
                 namespace: namespace.to_owned(),
                 pod: options.pod,
                 shards: options.shards,
-                stop: StopRef { namespace: namespace.to_owned(), name: format!("{name}-stop") },
+                stop: StopRef {
+                    namespace: namespace.to_owned(),
+                    name: format!("{name}-stop"),
+                    lease: name.to_owned(),
+                },
                 // The name that the chart gives to cluster-scoped objects of this release.
                 approval_policy: format!("{}-approval", options.installation.replace('/', ".")),
                 unbounded: options.unbounded,
@@ -258,6 +262,12 @@ fn start_tasks(
     essential.spawn(named("evidence", super::evidence::follow(Arc::clone(ctx), stop.clone())));
     // No readiness gate: a standby replica is as ready as the leader.
     essential.spawn(named("lead", follow_leadership(Arc::clone(ctx), Arc::clone(failover), stop.clone())));
+    let wake = {
+        let (ctx, failover) = (Arc::clone(ctx), Arc::clone(failover));
+        move || look_at_everything(&ctx, &failover)
+    };
+    essential
+        .spawn(named("alerting", alerting::follow(Arc::clone(ctx), vitals.peer_api.clone(), wake, stop.clone())));
     essential.spawn(named("clocks", clocks::follow(Arc::clone(ctx), stop.clone())));
     essential
         .spawn(named("schema", schema::follow(Arc::clone(ctx), vitals.readiness.gate("schema"), stop.clone())));
@@ -353,16 +363,14 @@ async fn follow_leadership(ctx: Arc<Context>, failover: Arc<failover::Controller
         ctx.metrics.leader.set(i64::from(leads));
         if leads {
             ctx.known.ages.lead(ctx.clock.mono());
-            look_at_everything(&ctx);
-            failover.wake_all();
-        } else {
-            ctx.notifier.hand_over();
+            look_at_everything(&ctx, &failover);
         }
     }
 }
 
-fn look_at_everything(ctx: &Context) {
+fn look_at_everything(ctx: &Context, failover: &failover::Controller) {
     let now = ctx.clock.mono();
+    failover.wake_all();
     readiness::wake_all(ctx);
     for object in ctx.stores.remediations.list() {
         if let (Some(namespace), Some(name)) = (object.metadata.namespace.clone(), object.metadata.name.clone()) {

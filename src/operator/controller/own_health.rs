@@ -10,7 +10,7 @@ use crate::server::Gate;
 /// Whether Mainstay works: the heartbeat stops when this replica's data is outdated or no replica could act.
 pub fn works(ctx: &Context) -> Result<(), String> {
     if !ctx.lead.is_led(ctx.clock.mono()) {
-        return Err("no replica holds the leader lease: nothing is restarted and no alert is sent".into());
+        return Err("no replica holds the leader lease: nothing is repaired".into());
     }
     if !ctx.own_facts().schema_current {
         return Err("the CRDs are not read yet (see /readyz), or older than this operator (upgrade them)".into());

@@ -60,15 +60,19 @@ impl Others {
     }
 }
 
-/// One request, bounded in time and size: another process may have the address by now.
 async fn ask(client: &Client, replica: &PodView, policy: &str, pod: &str) -> Result<PeerObservation, String> {
+    PeerObservation::read(&get(client, replica, &format!("/vantage/{policy}/{pod}")).await?)
+}
+
+/// One request, bounded in time and size: another process may have the address by now.
+pub(super) async fn get(client: &Client, replica: &PodView, path: &str) -> Result<Vec<u8>, String> {
     let ip = replica.ip.as_deref().and_then(|ip| ip.parse().ok()).ok_or("it has no IP address")?;
     let port = resolve_port(&PortName::Name(PORT.into()), &replica.ports).map_err(|why| why.to_string())?;
-    let url = format!("http://{}/vantage/{policy}/{pod}", SocketAddr::new(ip, port));
+    let url = format!("http://{}{path}", SocketAddr::new(ip, port));
     let answer =
         client.get(&url, Deadline::within(ANSWER_WITHIN), MOST).await.map_err(|failure| failure.to_string())?;
     match answer.status {
-        200 => PeerObservation::read(&answer.body),
+        200 => Ok(answer.body.to_vec()),
         // Such as 404 from an earlier version without this endpoint.
         status => Err(format!("it answers with HTTP {status}")),
     }

@@ -31,10 +31,11 @@ const SOON: u64 = 2_000;
 const AT_ONCE: u64 = 250;
 /// An outlook evaluates the guards of every step, and a status has only the first incidents.
 const MOST_OUTLOOKS: usize = 256;
+const NO_LEADER: &str = "no replica of Mainstay can renew the leader lease: check the API server";
 
 /// Reconciles one policy. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
-    if !ctx.leads() {
+    if !ctx.alerts() {
         ctx.known.outages().clear();
         return None;
     }
@@ -42,6 +43,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
         ctx.known.outages().remove(&key);
         ctx.known.service_obstacles.forget_policy(&key);
+        ctx.known.dependent_services.forget_policy(&key);
         ctx.known.eviction_obstacles.forget_policy(&key);
         ctx.known.written_at().remove(&key);
         ctx.known.growth_trials.forget(&key);
@@ -68,18 +70,25 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         report::not_evaluated(&ctx, &object, now);
         return Some(TICK);
     };
-    let journal = journal_of(&ctx, &snapshot);
+    let mut journal = journal_of(&ctx, &snapshot);
+    // Without a leader, no repair is under way.
+    let leads = ctx.leads();
+    journal.retain(|entry| leads || entry.phase().is_final() || entry.phase() == Phase::AwaitingApproval);
     snapshot.note_journal(&journal, now);
     super::inspection::wake(&ctx, &snapshot, &journal, now.mono);
     report::observe(&ctx, &object, &mut snapshot, now).await;
     if large_policies::waits_for_siblings(&ctx, &snapshot) && has_just_failed(&ctx, &key, now.mono) {
         return Some(SOON);
     }
-    let (decided, again) = decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
-        tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
-        report::reconcile_error(&ctx.metrics, "policy", "read");
-        (without_ledger(&snapshot, &error), SOON)
-    });
+    let (decided, again) = if leads {
+        decide(&ctx, &snapshot, &journal, now).await.unwrap_or_else(|error| {
+            tracing::warn!(policy = %key.name, namespace = %key.namespace, %error, "could not read the ledger");
+            report::reconcile_error(&ctx.metrics, "policy", "read");
+            (without_api_server(&snapshot, &error.to_string()), SOON)
+        })
+    } else {
+        (without_api_server(&snapshot, NO_LEADER), TICK)
+    };
     promote_awaited_rotations(&ctx, &key, &decided, &journal);
     if ctx.are_steps_waiting() && snapshot.policy.serves_clients() && has_just_failed(&ctx, &key, now.mono) {
         return Some(again.min(SOON));
@@ -116,10 +125,10 @@ fn has_just_failed(ctx: &Context, key: &Key, now: Mono) -> bool {
 }
 
 /// No step can be taken, but outages are reported all the same.
-fn without_ledger<'a>(snapshot: &'a PolicySnapshot, error: &cluster::Failed) -> Vec<Decided<'a>> {
+fn without_api_server<'a>(snapshot: &'a PolicySnapshot, why: &str) -> Vec<Decided<'a>> {
     let decided = snapshot.targets.iter().map(|target| {
         let decision = if target.may_need_a_step() {
-            Decision::Refused(moved(&error.to_string()))
+            Decision::Refused(Refusal { guard: Guard::StaleCache, ..moved(why) })
         } else {
             Decision::Nothing
         };
@@ -241,9 +250,10 @@ async fn begin(
     let record = plan::ledger::record(round.ledger(), &policy.id.uid, slot, false).attempt;
     let own = journal.iter().filter(|entry| entry.spec.target.slot == *slot && !entry.spec.by_hand());
     let known = own.map(|entry| entry.spec.attempt);
-    let first = known.max().unwrap_or(0).max(record) + 1;
+    // No replica comes near the largest number by counting. A stored one that leaves no room is ignored.
+    let first = known.chain([record]).filter(|attempt| *attempt < i32::MAX / 2).max().unwrap_or(0).max(0) + 1;
     // Skips entries that are missing from the cache, but only final ones.
-    for attempt in first..first.saturating_add(8) {
+    for attempt in first..first + 8 {
         let object = entry(policy, &target.facts, &proposal, &about, attempt, now);
         match journal::create(&ctx.clients.actuator, &object).await? {
             journal::Created::New(object) => {
@@ -279,19 +289,25 @@ async fn check_again(
         return has_changed();
     }
     let services = if step.is_a_rotation() { Some(ctx.list_services(&policy.id.namespace).await?) } else { None };
-    let peers = if target.facts.health.is_a_silence() {
-        others.say(ctx, &policy.id.uid, uid).await
-    } else {
-        PeerView::Unread
+    let mut ask_peers = async || {
+        if target.facts.health.is_a_silence() {
+            others.say(ctx, &policy.id.uid, uid).await
+        } else {
+            PeerView::Unread
+        }
     };
     let confirmed = match &services {
-        Some(services) => large_policies::confirm_rotation(ctx, round, (target, step), services, &peers).await?,
+        Some(services) => {
+            large_policies::confirm_rotation(ctx, round, (target, step), services, &ask_peers().await).await?
+        }
         None => None,
     };
     let (proposal, live) = if let Some(confirmed) = confirmed {
         confirmed
     } else {
-        let live = Live { peers, ..read_live(ctx, policy, (target, step), services.as_ref(), now).await? };
+        let live = read_live(ctx, policy, (target, step), services.as_ref(), now);
+        let (peers, live) = Box::pin(futures::future::join(ask_peers(), live)).await;
+        let live = Live { peers, ..live? };
         match propose(&round.facts(target, &live)) {
             // The `CronJob` was not read for a job that is next only now: the next reconcile does.
             Decision::Proposed(again) if again.step == Step::Job && step != Step::Job => return has_changed(),

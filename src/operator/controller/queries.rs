@@ -45,7 +45,9 @@ impl Queries {
         out: &mpsc::Sender<(Arc<ProbeKey>, Poll)>,
         stop: &CancellationToken,
     ) {
-        self.running.follow(policies.iter().flat_map(|policy| wanted(policy)), stop, |query, running| {
+        let queries =
+            policies.iter().filter(|of| ctx.fleet().has_replicas(&Key::of(of))).flat_map(|of| wanted(of));
+        self.running.follow(queries, stop, |query, running| {
             let (ctx, out) = (Arc::clone(ctx), out.clone());
             if let SourceKind::Ibc(_) = query.source.kind {
                 tokio::spawn(running.run_until_cancelled_owned(ibc::watch(ctx, query.policy, query.source, out)));

@@ -38,7 +38,7 @@ pub(super) async fn watch(ctx: Arc<Context>, network: NetworkPlan, reference: Re
         let is_refused = matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(_))));
         refusals = if is_refused { refusals + 1 } else { 0 };
         tokio::time::sleep(choose_pause(every, refusals.saturating_sub(bridged_refusals))).await;
-        while !ctx.leads() && waited() + every / 2 < without_lead {
+        while !ctx.alerts() && waited() + every / 2 < without_lead {
             tokio::time::sleep(every).await;
         }
     }

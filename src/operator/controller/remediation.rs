@@ -181,9 +181,10 @@ impl<'a> RunningRemediation<'a> {
 
     async fn take_lock(&self, simulated: bool) -> Event {
         let (ctx, spec) = (self.ctx, &self.object.spec);
-        let Some(snapshot) = self.snapshot() else {
+        let Some(mut snapshot) = self.snapshot() else {
             return Event::Failed("the policy or its network is gone".into());
         };
+        snapshot.targets.iter_mut().for_each(|target| target.facts.by_hand = spec.by_hand());
         let ask = snapshot.lock_request(
             &ctx.installation.name,
             self.reference(),

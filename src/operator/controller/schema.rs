@@ -28,9 +28,11 @@ const RETRY: Duration = Duration::from_secs(4);
 pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
     loop {
         let found = read_schema(&ctx.clients.reader).await;
-        // Stored first: no action is taken before `schema_current` is set.
-        ctx.known.schema_later.store(found == Schema::Later, Relaxed);
-        ctx.known.schema_current.store(matches!(found, Schema::Current | Schema::Later), Release);
+        if !matches!(found, Schema::Unknown(_)) {
+            // Stored first: no action is taken before `schema_current` is set.
+            ctx.known.schema_later.store(found == Schema::Later, Relaxed);
+            ctx.known.schema_current.store(matches!(found, Schema::Current | Schema::Later), Release);
+        }
         let every = match found {
             Schema::Current | Schema::Later => {
                 gate.ready();
@@ -41,7 +43,7 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
                 gate.ready();
                 EVERY
             }
-            Schema::Missing(what) => {
+            Schema::Missing(what) | Schema::Unknown(what) => {
                 gate.waiting(what);
                 RETRY
             }
@@ -50,6 +52,7 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
             approvals::guarded(&ctx.clients.reader, &ctx.installation.approval_policy).await.is_some(),
             Relaxed,
         );
+        super::alerting::remember_replicas(&ctx).await;
         if ctx.leads() {
             super::old_volumes::sweep(&ctx).await;
             policy::sweep(&ctx).await;

@@ -11,7 +11,7 @@ use mainstay_net::{Clock, Environment, Transport};
 use tokio::{sync::watch, task::JoinHandle, time};
 
 use super::{Answer, Candidate, Effect, Event, Input, Lease, Mono, Term, Timing, step};
-use crate::cluster::clients::client_builder;
+use crate::cluster::clients::{client_builder, repeat_throttled};
 
 /// Why leader election could not start.
 #[derive(Debug, thiserror::Error)]
@@ -30,19 +30,21 @@ pub struct Leadership {
     reported: bool,
 }
 
-/// A client for the election, without retries and with short timeouts.
+/// A client for the election, with short timeouts. It repeats only what the API server has refused unread.
 pub fn client(mut config: Config, transport: &Transport) -> Result<Client, LeadError> {
     // By default kube retries a failed write up to 15 times, when the decision behind it is outdated.
     config.default_retry = false;
     let call = Duration::from_millis(Timing::default().call);
     config.connect_timeout = Some(call);
     config.read_timeout = Some(call);
-    Ok(client_builder(config, transport).map_err(LeadError::Client)?.build())
+    // Otherwise the idle time before a request counts against its answer.
+    config.reset_reader_on_write = true;
+    Ok(repeat_throttled(client_builder(config, transport).map_err(LeadError::Client)?.build()))
 }
 
 /// Takes part in the election until `leave`, then releases the lease.
 ///
-/// `client` must not retry (see [`client`]). `name` is the Lease's, in `namespace`. `leave` may complete only when every
+/// `client` must not repeat a request that may have been applied (see [`client`]). `name` is the Lease's, in `namespace`. `leave` may complete only when every
 /// guarded action has ended and none will start. If the task ends earlier, the caller must exit, because the lease is no
 /// longer renewed.
 pub fn campaign(

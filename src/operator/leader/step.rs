@@ -23,7 +23,7 @@ pub struct Timing {
 /// client-go's defaults. Two clocks may differ in rate by half before two leaders are possible.
 impl Default for Timing {
     fn default() -> Self {
-        Self { lease: 15_000, renew_deadline: 10_000, retry: 2_000, call: 3_000 }
+        Self { lease: 15_000, renew_deadline: 10_000, retry: 2_000, call: 5_000 }
     }
 }
 
@@ -58,6 +58,10 @@ pub struct Candidate {
     renewed: Option<Mono>,
     /// The end of a new lease's probation; no leadership before.
     probation: Mono,
+    /// When its requests began to fail, until one is answered.
+    cut_off_at: Option<Mono>,
+    /// Until when the holder may renew a lease that expired while the API server was away.
+    holder_returns_by: Mono,
     /// While leaving: the remaining attempts to release.
     leaving: Option<u8>,
 }
@@ -148,6 +152,8 @@ impl Candidate {
             writing: None,
             renewed: None,
             probation: Mono(0),
+            cut_off_at: None,
+            holder_returns_by: Mono(0),
             leaving: None,
         }
     }
@@ -188,6 +194,12 @@ impl Candidate {
     fn hear(&mut self, answer: Answer, now: Mono, dice: u64) -> Effect {
         let writing = self.writing.take();
         self.stale = !matches!(answer, Answer::Lease(_));
+        // Only the former leader knows the alerts that it has sent meanwhile, so it gets the first chance.
+        if answer == Answer::Unknown {
+            self.cut_off_at.get_or_insert(now);
+        } else if self.cut_off_at.take().is_some_and(|at| now.since(at) >= self.timing.lease) {
+            self.holder_returns_by = now.plus(self.timing.lease);
+        }
         match answer {
             Answer::Lease(lease) => {
                 self.observe(lease, now);
@@ -231,7 +243,7 @@ impl Candidate {
         if lease.holder.is_none() || self.owns(lease) {
             return self.claim(now);
         }
-        match self.patience(lease).saturating_sub(now.since(*since)) {
+        match self.patience(lease).saturating_sub(now.since(*since)).max(self.holder_returns_by.since(now)) {
             0 => self.claim(now),
             left => Effect::Wait(left.min(self.breather(dice))),
         }

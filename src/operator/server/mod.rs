@@ -29,7 +29,7 @@ pub use metrics::{
     ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, IncidentEnd, Metrics, NoticeResult,
     Poll, Stage, StageLabel, WatchKind,
 };
-pub use peer_api::PeerApi;
+pub use peer_api::{ALERTING_PATH, Duty, PeerApi};
 
 /// Maximum number of concurrent requests; others get 503 with `Retry-After`.
 const MAX_REQUESTS: usize = 64;
@@ -56,6 +56,7 @@ pub fn router(vitals: ServedState) -> Router {
         .route("/readyz", get(readyz))
         .route("/metrics", get(metrics))
         .route(peer_api::PATH, get(peer_api::report))
+        .route(ALERTING_PATH, get(peer_api::report_duty))
         .route(details_api::OF_POLICY, get(details_api::report))
         .route(details_api::OF_TARGET, get(details_api::report))
         .with_state(vitals)

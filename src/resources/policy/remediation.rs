@@ -10,7 +10,7 @@ use serde_with::skip_serializing_none;
 use super::{Grow, Memory, Move, PortName, Resync, Rollout, Upgrade};
 use crate::{Duration, WorkloadKind};
 
-/// The steps that Mainstay may take, least disruptive first. An omitted step is skipped.
+/// The steps that Mainstay may take, least disruptive first. An omitted step is skipped, except `page`.
 #[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
@@ -53,7 +53,8 @@ pub struct Remediation {
     /// Scale a workload to zero and its standby to one, when a restart has not helped or is not possible. Only for `Relayer`,
     /// and for `Validator` with `sharedSlashingProtection`.
     pub standby: Option<Standby>,
-    /// Alert an operator when no other step is left, or when a target does not work and no repair is under way.
+    /// Alert an operator when no other step is left, or when a target does not work and no repair is under way. Every
+    /// policy does, in every mode, unless it turns that off here.
     pub page: Option<Page>,
 }
 
@@ -76,8 +77,8 @@ pub struct Reroute {
     /// Take out a target on another chain (severity `Quarantine`) even if it is the last ready pod of its Service.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub quarantine_the_last: bool,
-    /// Put the label `mainstay.dev/in-rotation` on targets that lack it, for pod templates that cannot be changed. A Service
-    /// that selects by it then gets no new pods while Mainstay is down. Only a policy that acts begins to label a workload.
+    /// Put the label `mainstay.dev/in-rotation` on targets that lack it. New pods should get it from their template or an
+    /// admission policy, or they get no traffic while Mainstay is down. Only a policy that acts begins to label a workload.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub add_label: bool,
 }
@@ -224,6 +225,10 @@ pub struct Backoff {
 }
 
 /// Alert an operator.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct Page {}
+pub struct Page {
+    /// `false`: no alert is sent about a single target. Default: true.
+    pub enabled: Option<bool>,
+}

@@ -1,6 +1,7 @@
 //! `make acceptance`: real programs with the shipped presets, side by side under one installation. The scenarios assert
 //! outcomes; the times are those of the tests in virtual time.
 
+mod bad_hour;
 mod chains;
 mod geth;
 mod incidents;
@@ -24,3 +25,4 @@ mod unattended;
 mod upgrades;
 mod validator_client;
 mod validators;
+mod without_mainstay;

@@ -63,7 +63,7 @@ fn paused_validator_of_a_deployment_has_ended_before_its_next_process_starts() {
 }
 
 /// Stops Mainstay until it is dropped.
-struct Outage;
+pub struct Outage;
 
 impl Outage {
     fn scale(replicas: &str) {
@@ -71,7 +71,7 @@ impl Outage {
             .expect("a scale");
     }
 
-    fn begin() -> Self {
+    pub fn begin() -> Self {
         Self::scale("0");
         wait_for("the end of Mainstay", || {
             get(&["-n", "mainstay-system", "pods"])["items"][0].is_null().then_some(())

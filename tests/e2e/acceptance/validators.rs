@@ -23,11 +23,16 @@ pub fn read_key(scenario: &Scenario, pod: &str) -> String {
     })
 }
 
+/// In the newest block.
+pub fn has_signed(key: &str) -> Option<bool> {
+    let block = get_json((&HUB.address(0), 26657), "/block");
+    let votes = block["result"]["block"]["last_commit"]["signatures"].as_array()?;
+    Some(votes.iter().any(|vote| vote["validator_address"] == key))
+}
+
 pub fn wait_until_signing(key: &str, signs: bool) {
     wait_for(if signs { "its signature" } else { "a missed block" }, || {
-        let block = get_json((&HUB.address(0), 26657), "/block");
-        let votes = block["result"]["block"]["last_commit"]["signatures"].as_array()?;
-        (votes.iter().any(|vote| vote["validator_address"] == key) == signs).then_some(())
+        has_signed(key).filter(|has| *has == signs)
     });
 }
 

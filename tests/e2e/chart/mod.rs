@@ -209,19 +209,14 @@ fn retire_job_runs_before_the_uninstall() {
 
 #[test]
 #[ignore = "needs helm"]
-fn refusal_of_an_uninstall_reaches_the_hook_and_needs_it() {
-    let failover = json!({"enabled": true, "refuseUninstall": true});
-    let job = one(&manifests(&json!({"failover": failover})), "Job");
-    let variables = job["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
-    assert!(variables.contains(&json!({"name": "MAINSTAY_REFUSE_UNINSTALL", "value": "true"})));
-    for values in
-        [json!({"failover": failover, "retireOnUninstall": false}), json!({"failover": {"refuseUninstall": true}})]
-    {
-        assert!(
-            template("mainstay", NAMESPACE, &values).unwrap_err().contains("refuseUninstall needs"),
-            "{values}"
-        );
-    }
+fn uninstall_is_refused_by_default_where_groups_may_sign() {
+    let refuses = |failover: Value| {
+        let job = one(&manifests(&json!({"failover": failover})), "Job");
+        let variables = job["spec"]["template"]["spec"]["containers"][0]["env"].as_array().unwrap();
+        variables.contains(&json!({"name": "MAINSTAY_REFUSE_UNINSTALL", "value": "true"}))
+    };
+    assert!(refuses(json!({"enabled": true})));
+    assert!(!refuses(json!({"enabled": false})) && !refuses(json!({"enabled": true, "refuseUninstall": false})));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use kube::Client;
 use mainstay_test_support::chart::template;
-use mainstay_test_support::requests::{MERGE, create, get, send, wait_for_rejection};
+use mainstay_test_support::requests::{MERGE, create, get, path_of, send, wait_for_rejection};
 use serde_json::{Value, json};
 
 use crate::api_server::fixtures::{installation::create_namespace, server::ApiServer};
@@ -56,6 +56,11 @@ async fn stop_reaches_the_other_installations_if_one_rejects_it() {
         install_config_maps(client, namespace, released).await;
     }
     reject_changes(client, "second").await;
+    let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease", "metadata": {"name": "mainstay", "namespace": "first"}});
+    create(client, &lease).await;
+    let on_lease = async || {
+        get(client, &path_of(&lease)).await.unwrap()["metadata"]["annotations"]["mainstay.dev/stop"].clone()
+    };
     let run = async |arguments: &[&str], installation| {
         let mut cli = server.cli();
         cli.installation = installation;
@@ -69,6 +74,7 @@ async fn stop_reaches_the_other_installations_if_one_rejects_it() {
         assert!(reached.contains(&format!("{namespace}/mainstay: stopped")), "{reached}{not_reached}");
         assert_eq!(stop_reason(client, namespace).await, "chain halt", "{namespace}");
     }
+    assert_eq!(on_lease().await, "chain halt");
     assert!(!reached.contains("second"), "{reached}");
     assert!(not_reached.contains("second/mainstay: NOT stopped: 422"), "{not_reached}");
     assert!(not_reached.contains("nothing is changed on Fridays"), "{not_reached}");
@@ -83,6 +89,7 @@ async fn stop_reaches_the_other_installations_if_one_rejects_it() {
     // The installation is named by its namespace, or by the variable that the chart's notes export.
     let (code, reached, _) = run(&["go", "--namespace", "first"], "").await;
     assert_eq!((code, reached.as_str()), (Some(0), "first/mainstay: resumed\n"));
+    assert_eq!(on_lease().await, Value::Null);
     let (code, reached, _) = run(&["go"], "third/mainstay").await;
     assert_eq!((code, reached.as_str()), (Some(0), "third/mainstay: resumed\n"));
     for namespace in ["first", "third"] {

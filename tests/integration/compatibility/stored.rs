@@ -397,7 +397,8 @@ fn serving(object: &Value) -> (Client, mpsc::UnboundedReceiver<Value>) {
 
 #[tokio::test]
 async fn emergency_stop_of_every_release_is_read() {
-    let stop = StopRef { namespace: "mainstay-system".into(), name: "mainstay-stop".into() };
+    let stop =
+        StopRef { namespace: "mainstay-system".into(), name: "mainstay-stop".into(), lease: "mainstay".into() };
     for release in RELEASES {
         let [before, after] = &kept(release, "configmaps")[..] else { panic!("{release} has not two states") };
         assert_eq!(read_stop(&serving(before).0, &stop).await, Ok(Stop::Go));

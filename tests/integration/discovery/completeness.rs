@@ -101,31 +101,77 @@ fn references_go_to_their_network_and_have_no_key() {
     }
 }
 
+/// Geth with a Service and a policy in this mode. So many of its two pods have the label.
+fn list_running_geth(mode: &str, labelled: usize) -> Vec<Value> {
+    let mut policy = guess(&join(&[describe_geth()])).to_list()["items"][1].take();
+    policy["spec"]["mode"] = json!(mode);
+    let service = json!({"kind": "Service", "metadata": {"name": "geth"},
+        "spec": {"selector": {"app": "geth"}, "ports": [{"name": "rpc", "port": 8545}, {"name": "engine", "port": 8551}]}});
+    let pods = (0..2).map(|ordinal| {
+        let labels = if ordinal < labelled { json!({"app": "geth", LABEL: "true"}) } else { json!({"app": "geth"}) };
+        json!({"kind": "Pod", "spec": describe_geth()["spec"]["template"]["spec"], "metadata": {"name": format!("geth-{ordinal}"),
+            "labels": labels, "ownerReferences": [{"kind": "StatefulSet", "name": "geth", "controller": true}]}})
+    });
+    pods.chain([describe_geth(), policy, service]).collect()
+}
+
+fn find_changes(objects: Vec<Value>, as_patches: bool) -> ServiceChanges {
+    let inventory = Inventory::of(objects, "chain");
+    ServiceChanges::find(&inventory, inventory.workloads.iter().map(examine_without_ports).collect(), as_patches)
+}
+
+/// What `discover` prints in a cluster with or without mutating admission policies.
+fn list_printed(objects: Vec<Value>, admission_version: Option<&'static str>) -> Vec<Value> {
+    let mut inventory = Inventory::of(objects, "chain");
+    inventory.admission_version = admission_version;
+    let examined = inventory.workloads.iter().map(examine_without_ports).collect();
+    serde_json::from_value(propose(&inventory, examined, &Options::default()).unwrap().to_list()["items"].take())
+        .unwrap()
+}
+
 #[test]
 fn existing_service_is_changed_only_when_it_keeps_its_pods() {
+    let admission = list_printed(list_running_geth("Enforce", 2), Some("v1"));
     let find = |mode: &str, labelled: usize, others: &[Value]| {
-        let mut policy = guess(&join(&[describe_geth()])).to_list()["items"][1].take();
-        policy["spec"]["mode"] = json!(mode);
-        let service = json!({"kind": "Service", "metadata": {"name": "geth"},
-            "spec": {"selector": {"app": "geth"}, "ports": [{"name": "rpc", "port": 8545}, {"name": "engine", "port": 8551}]}});
-        let pods = (0..2).map(|ordinal| {
-   let labels = if ordinal < labelled { json!({"app": "geth", LABEL: "true"}) } else { json!({"app": "geth"}) };
-   json!({"kind": "Pod", "spec": describe_geth()["spec"]["template"]["spec"], "metadata": {"name": format!("geth-{ordinal}"),
-                "labels": labels, "ownerReferences": [{"kind": "StatefulSet", "name": "geth", "controller": true}]}})
-  });
-        let inventory = Inventory::of(
-            pods.chain([describe_geth(), policy, service]).chain(others.iter().cloned()).collect(),
-            "chain",
-        );
-        let changes =
-            ServiceChanges::find(&inventory, inventory.workloads.iter().map(examine_without_ports).collect());
+        let changes = find_changes([&list_running_geth(mode, labelled), others].concat(), false);
         assert_eq!(changes.services.len() + changes.notes.len(), 1);
         (changes.services.len(), changes.awaits_labels)
     };
-    assert_eq!(find("Enforce", 2, &[]), (1, false));
-    assert_eq!(find("Enforce", 1, &[]), (0, true));
-    assert_eq!(find("Observe", 2, &[]), (0, false), "its next pods would get no label");
-    assert_eq!(find("Enforce", 2, &[describe_beacon_node("http://geth:8551")]), (0, false));
+    assert_eq!(find("Enforce", 2, &admission), (1, false));
+    assert_eq!(find("Enforce", 2, &[]), (0, false), "its next pods would get the label only from Mainstay");
+    assert_eq!(find("Enforce", 1, &admission), (0, true));
+    assert_eq!(find("Observe", 2, &admission), (0, false));
+    assert_eq!(
+        find("Enforce", 2, &[admission, vec![describe_beacon_node("http://geth:8551")]].concat()),
+        (0, false)
+    );
+}
+
+#[test]
+fn patches_label_the_template_only_where_no_admission_policy_labels_new_pods() {
+    let list_targets = |objects| {
+        let patches = find_changes(objects, true).patches;
+        patches.iter().map(|patch| patch["target"]["kind"].clone()).collect::<Vec<_>>()
+    };
+    let running = list_running_geth("Enforce", 2);
+    assert_eq!(list_targets(running.clone()), ["StatefulSet", "Service"]);
+    assert_eq!(list_targets([list_printed(running.clone(), Some("v1")), running].concat()), ["Service"]);
+    assert_eq!(list_targets(list_running_geth("Enforce", 1)), [""; 0], "the Service would lose a pod at once");
+}
+
+#[test]
+fn new_service_is_printed_only_with_a_source_of_the_label_other_than_mainstay() {
+    let list_kinds =
+        |geth, version| list_printed(vec![geth], version).iter().map(|of| of["kind"].clone()).collect::<Vec<_>>();
+    let (policy, binding) = ("MutatingAdmissionPolicy", "MutatingAdmissionPolicyBinding");
+    assert_eq!(list_kinds(describe_geth(), None), ["Network", "NodeHealthPolicy"]);
+    assert_eq!(
+        list_kinds(describe_geth(), Some("v1beta1")),
+        ["Network", policy, binding, "NodeHealthPolicy", "Service"]
+    );
+    let mut labelled = describe_geth();
+    labelled["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
+    assert_eq!(list_kinds(labelled, Some("v1")), ["Network", "NodeHealthPolicy", "Service"]);
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod lease;
 mod removal;
 mod rerouting;
+mod stages;
 mod witnesses;
 
 use mainstay_test_support::operator::{network, scenario, service};

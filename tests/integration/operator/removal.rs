@@ -2,12 +2,14 @@
 
 use mainstay::cli::retire::{end_alerts, retire};
 use mainstay_core::signal::Server;
+use mainstay_operator::cluster::list_dependents;
+use mainstay_test_support::fleet::{NAMESPACE, stateful_set};
 use serde_json::json;
 use tokio::time::sleep;
 
 use super::{
-    scenario::{FULL_NODES, MINUTE, POLICIES, SECOND, Scenario, policy_with},
-    service::{serving, start_with_label},
+    scenario::{FULL_NODES, MINUTE, POLICIES, SECOND, Scenario, condition, policy_with},
+    service::{IN_ROTATION, serving, start, start_with_label},
 };
 
 const POD: &str = "full-nodes-1";
@@ -95,4 +97,23 @@ async fn restart_ends_soon_after_its_policy_is_deleted() {
     assert!(scenario.elapsed() < deleted_at + MINUTE, "{}", scenario.describe());
     sleep(5 * SECOND).await;
     scenario.finish();
+}
+
+#[tokio::test(start_paused = true)]
+async fn service_depends_on_mainstay_only_while_the_template_lacks_its_label() {
+    let scenario = start(stateful_set(FULL_NODES, 3), &json!({"app": FULL_NODES})).await;
+    let list = async || Vec::from_iter(list_dependents(&scenario.client(), &[]).await.expect("a list"));
+    let limited = || condition(&scenario.get("nodehealthpolicies", FULL_NODES), "Limited")["reason"].clone();
+    assert_eq!(list().await, [""; 0]);
+
+    let selector = json!({"spec": {"selector": {IN_ROTATION: "true"}}});
+    scenario.patch(&format!("/api/v1/namespaces/{NAMESPACE}/services/rpc"), &selector).await;
+    scenario.edit_policy(FULL_NODES, &json!({"remediation": {"reroute": {"addLabel": true}}})).await;
+    scenario.wait_until("the warning", || limited() == "NeedsMainstay").await;
+    assert!(list().await.concat().starts_with("new pods join the Service chain/rpc only while Mainstay runs"));
+
+    let template = json!({"spec": {"template": {"metadata": {"labels": {IN_ROTATION: "true"}}}}});
+    scenario.patch(&format!("/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/{FULL_NODES}"), &template).await;
+    scenario.wait_until("the end of the warning", || limited() != "NeedsMainstay").await;
+    assert_eq!(list().await, [""; 0]);
 }

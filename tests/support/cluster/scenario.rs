@@ -16,7 +16,8 @@ use crate::cluster::control::{
 /// Enough for the longest wait of a preset that a test uses, and the repair after it.
 pub const PRESET_PATIENCE: Duration = Duration::from_secs(420);
 
-/// The environment of a scenario.
+/// The environment of a scenario. The first copy that is dropped removes it.
+#[derive(Clone)]
 pub struct Scenario {
     pub namespace: String,
     pub system: String,

@@ -209,3 +209,26 @@ pub fn random_drill(seed: u64) -> String {
     drill["causes"] = json!(super::random_messy::list_causes(&drill, &events));
     drill.to_string()
 }
+
+/// The same fleets, with liveness probes. They lose Mainstay for good, their policy or a sound API server, and are then rolled.
+pub fn random_abandoned(seed: u64) -> String {
+    let random = &mut Rng::with_seed(!seed);
+    let mut drill: Value = serde_json::from_str(&random_drill(seed)).expect("JSON");
+    let mut loss = match random.u32(..4) {
+        0 => json!({"fault": "operatorDown"}),
+        1 => json!({"fault": "policyDeleted", "targets": ["nodes"]}),
+        2 => json!({"fault": "apiDown", "lasts": minutes(random)}),
+        _ => {
+            json!({"fault": {"apiSlow": {"latency": format!("{}s", random.u32(1..=6))}}, "lasts": minutes(random)})
+        }
+    };
+    loss["at"] = format!("{}s", random.u32(..180)).into();
+    let mut events = vec![drill["events"][0].take(), loss];
+    events[0]["at"] = format!("{}s", random.u32(..180)).into();
+    events.extend(random.bool().then(|| json!({"fault": {"rollout": {}}, "targets": ["nodes"], "at": "26m"})));
+    drill["causes"] = json!(super::random_messy::list_causes(&drill, &events));
+    (drill["name"], drill["events"]) = (format!("abandoned-{seed}").into(), events.into());
+    (drill["expect"], drill["within"]) = (json!("alert"), json!({}));
+    (drill["keepsProbes"], drill["for"]) = (json!(true), json!("35m"));
+    drill.to_string()
+}

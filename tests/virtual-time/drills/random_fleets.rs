@@ -26,6 +26,11 @@ fn promises_hold_on_random_beacon_nodes_with_their_execution_clients() {
 }
 
 #[test]
+fn promises_hold_on_random_fleets_that_lose_mainstay_their_policy_or_the_api_server() {
+    check_promises(super::random_drill::random_abandoned, number("RUNS", 300) / 4);
+}
+
+#[test]
 fn promises_hold_on_random_messy_fleets() {
     check_promises(super::random_messy::random_messy, number("RUNS", 300) / 2);
 }

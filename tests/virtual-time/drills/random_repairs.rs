@@ -139,11 +139,10 @@ fn sound_data_are_never_lost_and_damaged_ones_are_replaced() {
         let (outcome, broken) = (&report["outcome"], &report["brokenPromises"]);
         let is_right = if drill["expect"] == "repair" {
             outcome == "repaired"
-        } else if drill["about"] == "ForkOfAnotherTeam" {
-            // A namespace is compared only with references, and this Network has none. So the sound one is left in peace.
-            outcome != "harmed" && !report["timeline"].to_string().contains("status of n-")
         } else {
-            outcome != "harmed" && report["pages"] != json!([])
+            let troubles_sound_team =
+                drill["about"] == "ForkOfAnotherTeam" && report["timeline"].to_string().contains("status of n-");
+            outcome != "harmed" && report["pages"] != json!([]) && !troubles_sound_team
         };
         (!is_right).then(|| format!("# {} {} {outcome} {broken}\n{drill}", drill["name"], drill["about"]))
     });

@@ -45,10 +45,11 @@ fn new_process_repairs_the_next_hang() {
 
 #[test]
 fn validator_that_no_restart_helps_for_long_is_paged() {
+    let stalls = "fault: stalled, endedBy: [restart]";
     for (event, restarts) in [
         ("{fault: hung}".to_owned(), 1),
-        (format!("{{{HANGS}, returnsAfter: 2m}}"), 1),
-        (format!("{{{HANGS}, returnsAfter: 5m}}"), 2),
+        (format!("{{{stalls}, returnsAfter: 2m}}"), 1),
+        (format!("{{{stalls}, returnsAfter: 5m}}"), 2),
     ] {
         let report = run(&describe(VALIDATOR, &event, "40m"));
         assert_eq!((report.restarts, report.pages.len()), (restarts, 1), "{event}: {report:#?}");
@@ -56,10 +57,77 @@ fn validator_that_no_restart_helps_for_long_is_paged() {
 }
 
 #[test]
-fn ceiling_ends_a_loop_of_restarts_that_help() {
-    let report = run(&describe(VALIDATOR, &format!("{{{HANGS}, returnsAfter: 8m}}"), "270m"));
+fn process_that_has_worked_and_hangs_again_is_restarted_every_time_with_growing_pauses() {
+    for (role, returns_after) in [("Validator", "90s"), ("Validator", "4m"), ("Relayer", "2m"), ("FullNode", "4m")]
+    {
+        let event = format!("{{{HANGS}, returnsAfter: {returns_after}}}");
+        let report = run(&describe(&format!("role: {role}"), &event, "60m"));
+        let mut restarts = times_of(&report, "Mainstay restarts");
+        restarts.push(3_600);
+        let pauses: Vec<_> = restarts.windows(2).map(|pair| pair[1] - pair[0]).collect();
+        let longest = if role == "FullNode" { 600 } else { 340 };
+        assert!(pauses.iter().all(|pause| *pause <= longest), "{role} {returns_after}: {pauses:?} {report:#?}");
+        assert!(pauses[pauses.len() - 2] >= 300, "{role} {returns_after}: {pauses:?}");
+        assert_eq!(times_of(&report, "keeps returning").len(), 1, "{report:#?}");
+    }
+}
+
+#[test]
+fn ceiling_ends_a_loop_of_restarts_that_help_unless_the_process_is_dead() {
+    let report = run(&describe(VALIDATOR, "{fault: stalled, endedBy: [restart], returnsAfter: 8m}", "270m"));
     assert_eq!((report.restarts, report.pages.len()), (24, 1), "{:#?}", report.pages);
     assert!(report.pages[0].text.contains("the ceiling for this target is used up"), "{:#?}", report.pages);
+    let report = run(&describe(VALIDATOR, &format!("{{{HANGS}, returnsAfter: 8m}}"), "270m"));
+    assert!(report.restarts > 24 && report.pages.is_empty(), "{}: {:#?}", report.restarts, report.pages);
+}
+
+#[test]
+fn validators_and_a_relayer_of_one_network_that_hang_together_are_not_slower() {
+    let time_restarts = |events: &str| {
+        let report = run_keeping_the_promises(&format!(
+            "network: {{references: 2}}, expect: repair, causes: [Hung], for: 10m, events: [{events}], workloads: [
+             {{name: one, role: Validator}}, {{name: two, role: Validator}}, {{name: relayer, role: Relayer}}]"
+        ));
+        ["one", "two", "relayer"].map(|pod| times_of(&report, &format!("restarts {pod}-0")).pop())
+    };
+    let alone = [
+        time_restarts(&format!("{{{HANGS}, targets: [one]}}"))[0],
+        time_restarts(&format!("{{{HANGS}, targets: [relayer]}}"))[2],
+    ];
+    let together =
+        time_restarts(&format!("{{{HANGS}, targets: [one, two]}}, {{{HANGS}, targets: [relayer], at: 30s}}"));
+    for (time, alone) in together.into_iter().zip([alone[0], alone[0], alone[1].map(|time| time + 30)]) {
+        assert!(time.is_some() && time <= alone.map(|time| time + 10), "{together:?}, alone {alone:?}");
+    }
+}
+
+#[test]
+fn twenty_pods_that_only_look_dead_lose_one_restart() {
+    let pods: Vec<_> = (0..20).map(|index| format!("{{name: pod{index}, role: Relayer}}")).collect();
+    let names: Vec<_> = (0..20).map(|index| format!("pod{index}")).collect();
+    for (workloads, targets) in
+        [("{name: pods, role: Relayer, pods: 20}".into(), "pods".into()), (pods.join(", "), names.join(", "))]
+    {
+        let report = run(&format!(
+            "network: {{references: 2}}, expect: alert, causes: [Hung], for: 9m, workloads: [{workloads}],
+             events: [{{fault: hung, targets: [{targets}]}}]"
+        ));
+        assert_eq!(report.restarts, 1, "{report:#?}");
+    }
+}
+
+#[test]
+fn page_comes_in_every_mode_and_with_every_list_of_steps_unless_it_is_turned_off() {
+    for (policy, pages) in [
+        ("mode: Observe", 1),
+        ("mode: DryRun", 1),
+        ("remediation: {restart: {}}", 1),
+        ("remediation: {}", 1),
+        ("mode: Observe, remediation: {page: {enabled: false}}", 0),
+    ] {
+        let report = run(&describe(&format!("{VALIDATOR}, policy: {{{policy}}}"), "{fault: hung}", "30m"));
+        assert_eq!(report.pages.len(), pages, "{policy}: {report:#?}");
+    }
 }
 
 #[test]

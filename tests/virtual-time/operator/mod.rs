@@ -2,6 +2,7 @@
 
 mod accounts;
 mod api_faults;
+mod api_outages;
 mod approvals;
 mod catching_up;
 mod credentials;
@@ -25,6 +26,7 @@ mod learned_state;
 mod long_waits;
 mod never_silent;
 mod outages;
+mod overlapping_faults;
 mod peer_observations;
 mod protection;
 mod questions;
@@ -38,7 +40,6 @@ mod restarts;
 mod secrets;
 mod selectors;
 mod small_fleets;
-mod stages;
 mod starts;
 mod stored_history;
 mod storms;

@@ -14,7 +14,7 @@ use super::scenario::{FULL_NODES, Scenario, WARM_UP, goes_to, text};
 const POD: &str = "full-nodes-1";
 
 /// Starts an operator in a pod like the chart's, at whose address the others reach it.
-async fn start_in_pod(scenario: &mut Scenario) {
+pub async fn start_in_pod(scenario: &mut Scenario) {
     let name = format!("mainstay-{}", scenario.operators.len());
     let labels = json!({"app.kubernetes.io/name": "mainstay", "app.kubernetes.io/component": "operator"});
     let container =

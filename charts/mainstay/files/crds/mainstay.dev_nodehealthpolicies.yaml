@@ -982,7 +982,13 @@ spec:
                           rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
                     type: object
                   page:
-                    description: Alert an operator when no other step is left, or when a target does not work and no repair is under way.
+                    description: |-
+                      Alert an operator when no other step is left, or when a target does not work and no repair is under way. Every
+                      policy does, in every mode, unless it turns that off here.
+                    properties:
+                      enabled:
+                        description: '`false`: no alert is sent about a single target. Default: true.'
+                        type: boolean
                     type: object
                   reroute:
                     description: |-

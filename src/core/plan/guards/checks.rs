@@ -31,9 +31,7 @@ pub(crate) fn old_crds(facts: &Facts<'_>) -> Option<Blocked> {
     if facts.own.schema_current {
         return None;
     }
-    Blocked::because(
-        "the CRDs could not be read, or are older than this operator: check the API server, or upgrade the chart",
-    )
+    Blocked::because("the CRDs are missing, or older than this operator: see its /readyz, and upgrade the chart")
 }
 
 pub(crate) fn mode(facts: &Facts<'_>) -> Option<Blocked> {
@@ -335,7 +333,7 @@ pub(crate) fn dependency(facts: &Facts<'_>) -> Option<Blocked> {
             lock.slot
         ));
     }
-    let joined = facts.joined.iter().find(|joined| joined.healing)?;
+    let joined = facts.joined.iter().find(|joined| joined.healing && !facts.target.hung)?;
     Blocked::because(format!("the target needs network {}, where a node is being remediated", joined.network))
 }
 

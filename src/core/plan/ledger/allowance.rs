@@ -1,7 +1,9 @@
 //! What a step is spared of the limits. Those of the presets protect pods that work, and count only what has not helped.
 //!
 //! All of it follows from the journal and the health of the pods, which a process may know late. The ledger does not rely on it
-//! for the limits that a user wrote, nor for the ceilings.
+//! for the limits that a user wrote.
+
+use std::collections::BTreeSet;
 
 use mainstay_resources::{ActionRecord, policy::Role};
 
@@ -24,6 +26,10 @@ pub struct Allowance<'a> {
     /// When the replica last began to work for long enough to get its restarts back.
     pub long_work_at: Option<Server>,
     pub skips_cooldown: bool,
+    /// Whether it restarts a dead process. Of the preset's limits, only restarts after which a pod did not work then count.
+    pub is_dead: bool,
+    /// Whether a person has requested this restart. Only the cooldown and the budgets that a user wrote then hold.
+    pub is_requested: bool,
     pub results: Option<&'a Results>,
     pub is_failover: bool,
     /// Whether its pod does no work.
@@ -36,6 +42,8 @@ pub struct Allowance<'a> {
     pub is_bound_by_network: bool,
     /// The remediations (uids) whose lock it does not wait for.
     pub outranks: &'a [String],
+    /// The policies (uids) on the network that have written limits. If that is unknown, each may have some.
+    pub limited_policies: Option<&'a BTreeSet<String>>,
 }
 
 impl<'a> Allowance<'a> {
@@ -59,6 +67,8 @@ impl<'a> Allowance<'a> {
             is_free: is_restart && target.only_reconnects,
             long_work_at: long_work_at.map(|at| Server(now.server.0.saturating_sub_unsigned(now.mono.since(at)))),
             skips_cooldown: is_restart && has_worked && !policy.written.cooldown && !policy.written.attempts,
+            is_dead: is_restart && past.is_dead,
+            is_requested: is_restart && target.by_hand,
             results: Some(results),
             is_failover,
             is_idle,
@@ -70,7 +80,13 @@ impl<'a> Allowance<'a> {
             goes_ahead: is_failover || has_trial,
             is_bound_by_network: network.has_own_max_concurrent,
             outranks: &target.outranks,
+            limited_policies: None,
         }
+    }
+
+    /// Whether the step may be taken however often it was.
+    pub const fn ignores_attempts(&self, policy: &Policy) -> bool {
+        self.is_requested || (self.is_dead && !policy.written.attempts)
     }
 
     /// Whether an action counts against a limit of the preset. Failovers and restarts do not count against each other.
@@ -79,6 +95,7 @@ impl<'a> Allowance<'a> {
             None => true,
             Some(StepResult::Helped) => false,
             Some(StepResult::Works) => !self.is_idle && !self.is_failover,
+            Some(StepResult::Relapsed) => !self.is_dead && !self.is_failover,
             Some(StepResult::Unproven) => !self.is_failover,
             Some(StepResult::UnprovenFailover) => self.is_failover,
         }

@@ -2,7 +2,7 @@
 
 use mainstay_resources::SlotRecord;
 
-use super::LONGEST;
+use super::{Allowance, LONGEST};
 use crate::{
     plan::{
         Step,
@@ -11,6 +11,10 @@ use crate::{
     policy::{Escalation, FailoverStep, Policy, RerouteStep},
     signal::Server,
 };
+
+/// The least time between two restarts of a dead process (milliseconds): the first, and the longest to which it doubles. They are
+/// the kubelet's for a container (Kubernetes 1.34, `containerBackOffPeriod` and `MaxCrashLoopBackOff`).
+pub const PAUSES_OF_DEAD_PROCESS: (u64, u64) = (10_000, 300_000);
 
 /// Begins a new incident, in which every step may be tried again. Attempt numbers keep rising.
 pub fn begin_incident(record: &mut SlotRecord) {
@@ -118,6 +122,23 @@ impl Tries {
         let exhausted = record.exhausted && step.spends_budget() && !is_unlimited;
         let last_at = Server(last_at(record, step));
         Some(Self { done, attempts, exhausted, last_at, cooldown, backoff_factor, backoff_max })
+    }
+
+    /// Without the limits that a step is spared.
+    #[must_use]
+    pub const fn relax(mut self, policy: &Policy, allowance: &Allowance<'_>) -> Self {
+        if allowance.ignores_attempts(policy) {
+            (self.attempts, self.exhausted) = (u32::MAX, false);
+        }
+        if policy.written.cooldown {
+            return self;
+        }
+        if allowance.is_dead && !policy.written.attempts && !allowance.is_requested {
+            ((self.cooldown, self.backoff_max), self.backoff_factor) = (PAUSES_OF_DEAD_PROCESS, 2);
+        } else if allowance.is_requested || allowance.skips_cooldown {
+            self.cooldown = 0;
+        }
+        self
     }
 
     pub fn used_up(&self) -> bool {

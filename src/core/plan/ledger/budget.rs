@@ -10,7 +10,7 @@ use crate::{
     signal::Server,
 };
 
-/// Without a budget of its own, a policy takes no more actions than these, however well they help.
+/// Without a budget of its own, a policy takes no more actions than these, however well they help. They spare dead processes.
 pub const CEILING_OF_REPLICA: BudgetLimit = BudgetLimit { actions: 24, per: 24 * HOUR };
 pub const CEILING_OF_POLICY: BudgetLimit = BudgetLimit { actions: 100, per: 24 * HOUR };
 
@@ -72,6 +72,8 @@ impl Spending<'_> {
         let of_slot = |action: &&ActionRecord| of_policy(action) && action.slot == slot;
         let by_policy = if self.policy.written.budget {
             own.iter().find_map(|limit| self.reached(*limit, now, of_policy, "budget of the policy"))
+        } else if self.allowance.is_requested {
+            None
         } else {
             let further = |limit: &BudgetLimit| limit.actions.min(1) * self.allowance.further_actions;
             let grown = own
@@ -85,8 +87,11 @@ impl Spending<'_> {
                     why: format!("{}, without those that have helped", reached.why),
                     ..reached
                 })
-                .or_else(|| self.reached(CEILING_OF_REPLICA, now, of_slot, "ceiling for this target"))
-                .or_else(|| self.reached(CEILING_OF_POLICY, now, of_policy, "ceiling for the policy"))
+                .or_else(|| {
+                    self.reached(CEILING_OF_REPLICA, now, of_slot, "ceiling for this target")
+                        .or_else(|| self.reached(CEILING_OF_POLICY, now, of_policy, "ceiling for the policy"))
+                        .filter(|_| !self.allowance.is_dead)
+                })
         };
         by_policy
             .or_else(|| {

@@ -23,7 +23,9 @@ use crate::{
 };
 
 pub use allowance::Allowance;
-pub use attempts::{Tries, attempts, begin_incident, give_back_restarts, in_this_incident, rerouted_enough};
+pub use attempts::{
+    PAUSES_OF_DEAD_PROCESS, Tries, attempts, begin_incident, give_back_restarts, in_this_incident, rerouted_enough,
+};
 pub use budget::{CEILING_OF_POLICY, CEILING_OF_REPLICA, inherit_actions};
 pub use clamp_times::settled;
 pub use concurrency_locks::MOST_TOGETHER;
@@ -153,18 +155,19 @@ pub fn take(ledger: &NetworkLedgerSpec, ask: &Ask<'_>) -> Result<NetworkLedgerSp
         Ok(next)
     } else {
         // Removing an entry that a limit is based on would loosen that limit.
-        let why = "the ledger of the network is full: it has had too many steps within a day";
+        let why = "the ledger of the network is full of steps that limits still count: shorten the budgets of its policies";
         Err(Refused { guard: Guard::LedgerFull, why: why.into() })
     }
 }
 
 fn attempt_refused(ask: &Ask<'_>, record: &SlotRecord) -> Option<Refused> {
-    let (tries, step) = (Tries::of(ask.step, &ask.policy.escalation, record)?, ask.step.name());
+    let tries = Tries::of(ask.step, &ask.policy.escalation, record)?.relax(ask.policy, &ask.allowance);
+    let step = ask.step.name();
     if tries.used_up() {
         return Some(Refused { guard: Guard::Exhausted, why: format!("no {step} is left in this incident") });
     }
     let why = format!("the cooldown after the last {step} is not over");
-    let rests = !ask.allowance.skips_cooldown && tries.rests_until().is_some_and(|end| end > ask.now);
+    let rests = tries.rests_until().is_some_and(|end| end > ask.now);
     rests.then_some(Refused { guard: Guard::Cooldown, why })
 }
 

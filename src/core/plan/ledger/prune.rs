@@ -1,11 +1,11 @@
 //! Keeps the ledger small: entries that no limit is based on are removed, and if that is not enough, the step is refused.
 
-use mainstay_resources::{NetworkLedgerSpec, SlotRecord};
+use mainstay_resources::{ActionRecord, NetworkLedgerSpec, SlotRecord};
 
 use super::{
     Ask, HOUR, LONGEST,
     attempts::{attempts, last_step_at},
-    budget::stands_for,
+    budget::{CEILING_OF_POLICY, stands_for},
 };
 use crate::{plan::Step, signal::Server};
 
@@ -37,7 +37,17 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
     });
     let is_own = |policy: &String| *policy == ask.policy.id.uid;
     let has_many = ledger.actions.iter().filter(|action| is_own(&action.policy)).count() > FEW_ACTIONS;
-    let quarters = if has_many && ask.spends_budget() && !ask.policy.written.budget { 3 } else { 4 };
+    let quarters = if has_many && !ask.allowance.is_dead && ask.spends_budget() && !ask.policy.written.budget {
+        3
+    } else {
+        4
+    };
+    // The presets count for a day, and none of their limits keeps a dead process dead.
+    let is_spare = |policy: &String, at: Server| {
+        ask.allowance.limited_policies.is_some_and(|limited| !limited.contains(policy))
+            && (ask.allowance.is_dead || ask.now.since(at) >= CEILING_OF_POLICY.per)
+            && !ask.simulated
+    };
     while !fits(ledger, quarters) {
         let idle = |record: &SlotRecord| {
             Step::ALL.into_iter().all(|step| attempts(record, step) == 0) && !record.paged && !record.exhausted
@@ -60,14 +70,27 @@ pub(super) fn forget(ledger: &mut NetworkLedgerSpec, ask: &Ask<'_>) -> bool {
                 && ask.allowance.results.is_some()
                 && own.all(|action| !ask.allowance.counts(action))
         };
+        let only_restarted = |record: &SlotRecord| {
+            is_spare(&record.policy, last_step_at(record))
+                && only_rerouted(&SlotRecord { restarts: 0, paged: false, ..record.clone() })
+        };
+        let is_spare_action = |action: &ActionRecord| {
+            is_spare(&action.policy, Server(action.at))
+                && ask.now.since(Server(action.at)) >= of_network
+                && ledger.seats.iter().all(|lock| lock.remediation.uid != action.remediation)
+        };
         let forgettable = (0..ledger.slots.len()).filter(|index| {
             let record = &ledger.slots[*index];
-            (idle(record) || over(record) || only_rerouted(record) || was_helped(record))
+            (idle(record) || over(record) || only_rerouted(record) || was_helped(record) || only_restarted(record))
                 && !is_asking(record)
                 && !held(record)
         });
         let rank = |record: &SlotRecord| (!idle(record) && !over(record), record.last_at);
-        if let Some(index) = forgettable.min_by_key(|index| rank(&ledger.slots[*index])) {
+        let record = forgettable.min_by_key(|index| rank(&ledger.slots[*index]));
+        let lacks_records = record.is_none() || !is_within(ledger.actions.len(), MOST_ACTIONS, quarters);
+        if let Some(index) = ledger.actions.iter().position(is_spare_action).filter(|_| lacks_records) {
+            ledger.actions.remove(index);
+        } else if let Some(index) = record {
             ledger.slots.remove(index);
         } else if ask.simulated || !forget_simulated(ledger) {
             return false;
@@ -86,9 +109,12 @@ fn forget_simulated(ledger: &mut NetworkLedgerSpec) -> bool {
 
 /// Whether it fits into so many quarters of its room.
 fn fits(ledger: &NetworkLedgerSpec, quarters: usize) -> bool {
-    let is_within = |used: usize, most: usize| 4 * used <= quarters * most;
     ledger.seats.len() <= MOST_LOCKS
-        && is_within(ledger.actions.len(), MOST_ACTIONS)
-        && is_within(ledger.slots.len(), MOST_SLOTS)
-        && serde_json::to_vec(ledger).is_ok_and(|json| is_within(json.len(), MOST_BYTES))
+        && is_within(ledger.actions.len(), MOST_ACTIONS, quarters)
+        && is_within(ledger.slots.len(), MOST_SLOTS, quarters)
+        && serde_json::to_vec(ledger).is_ok_and(|json| is_within(json.len(), MOST_BYTES, quarters))
+}
+
+const fn is_within(used: usize, most: usize, quarters: usize) -> bool {
+    4 * used <= quarters * most
 }

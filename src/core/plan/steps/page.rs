@@ -35,9 +35,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     verification: Verification::Delivery,
     recovers: false,
     write_settings: |escalation, remediation| {
-        if escalation.page {
-            remediation["page"] = json!({});
-        }
+        remediation["page"] = if escalation.page { json!({}) } else { json!({"enabled": false}) };
     },
     ..StepSpec::BASE
 };

@@ -44,6 +44,21 @@ fn restart_that_changed_nothing_is_repeated_only_if_the_policy_sets_attempts() {
 }
 
 #[test]
+fn request_of_a_person_overrides_attempts_and_the_cooldown_unless_that_is_written() {
+    let asked = facts().restarted(2, MINUTE).with(|given| given.target.never_healthy = true).by_hand();
+    assert_eq!(asked.holding(Step::Restart), []);
+    assert_eq!(asked.with(|given| given.policy.written.cooldown = true).holding(Step::Restart), [Guard::Cooldown]);
+}
+
+#[test]
+fn process_that_keeps_dying_gets_a_later_step_if_one_is_possible_and_else_another_restart() {
+    let dead = facts().restarted(2, 10 * HOUR).with(|given| given.target.past.is_dead = true);
+    assert_eq!(super::step_of(&dead), Some(Step::Restart));
+    assert_eq!(super::step_of(&dead.clone().job()), Some(Step::Job));
+    assert_eq!(super::step_of(&dead.with(|given| given.policy.written.attempts = true)), Some(Step::Page));
+}
+
+#[test]
 fn an_alert_is_sent_once_when_all_attempts_are_used_up() {
     let tried = facts().restarted(2, 10 * HOUR);
     let Decision::Proposed(proposal) = tried.decide() else { panic!("a page is due") };

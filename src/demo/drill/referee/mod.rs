@@ -16,7 +16,7 @@ use self::{
 };
 use super::{
     MINUTE, SECOND,
-    fault::Scope,
+    fault::{Fault, Scope},
     fleet::Fleet,
     format::{Drill, Event, Expectation},
     node::{Moment, Node, Work},
@@ -37,6 +37,17 @@ const RELAPSE_NOTICED_WITHIN: u64 = 30 * SECOND;
 const SLACK: u64 = MINUTE;
 const SILENT_FOR: u64 = 10 * MINUTE + SLACK;
 const MOST_ENTRIES: usize = 500;
+
+/// H8. The times of probes and polls differ between two runs, for which one minute allows.
+pub(super) fn compare_with_probes(report: &mut Report) {
+    let lost = report.service.lost;
+    if let Some(alone) = report.service.lost_with_probes_alone.filter(|alone| lost > alone + SLACK / SECOND) {
+        let how = format!("the fleet was without service for {lost} s, and for {alone} s with probes alone");
+        let at = report.times.recovery.unwrap_or(lost);
+        report.broken_promises.push(BrokenPromise { promise: Promise::NeverWorse, at, how });
+        report.failed = true;
+    }
+}
 
 /// What is known of one node's past.
 #[derive(Clone, Default)]
@@ -83,6 +94,12 @@ pub(super) struct Referee<'a> {
     halt_paged_at: Option<u64>,
     /// The last time at which the control plane had a fault.
     last_obstructed: u64,
+    /// The last time at which no process of Mainstay ran. Only the end of its heartbeat can alert then.
+    last_down: u64,
+    /// The last time at which no status could be written.
+    last_unwritten: u64,
+    /// The workloads whose policy was deleted.
+    unwatched: BTreeSet<usize>,
     /// The last time at which a pod did not work, or the chain stood.
     last_outage: Option<u64>,
     /// The node of each pod that Mainstay has removed and whose restart has not been judged, by uid.
@@ -137,6 +154,9 @@ impl<'a> Referee<'a> {
             halted_since: None,
             halt_paged_at: None,
             last_obstructed: 0,
+            last_down: 0,
+            last_unwritten: 0,
+            unwatched: BTreeSet::new(),
             last_outage: None,
             restarted: BTreeMap::new(),
             rerouted: BTreeSet::new(),
@@ -196,6 +216,13 @@ impl<'a> Referee<'a> {
         if has(Scope::ControlPlane) {
             self.last_obstructed = now;
         }
+        for active in &fleet.shared_faults {
+            match active.event.fault {
+                Fault::OperatorDown {} => self.last_down = now,
+                Fault::ApiDown {} | Fault::ApiSlow { .. } => self.last_unwritten = now,
+                _ => {}
+            }
+        }
         for (index, node) in fleet.nodes.iter().enumerate().filter(|(_, node)| node.workload.is_some()) {
             let (work, history) = (node.work(at), &mut self.histories[index]);
             let before = history.work.replace(work);
@@ -240,7 +267,8 @@ impl<'a> Referee<'a> {
                 BlockTiming::Regular | BlockTiming::OnDemand => 0,
                 BlockTiming::Random => 20 * at.block_time,
             };
-            if now - since.max(self.last_obstructed) > SILENT_FOR + longest_gap
+            if now - since.max(self.last_down) > SILENT_FOR + longest_gap
+                && self.unwatched.len() < self.drill.workloads.len()
                 && !self.pages.is_firing_for(Subject::Chain)
             {
                 self.break_promise(Promise::NeverSilent, now, "the chain stands, and no page is firing".into());
@@ -253,11 +281,19 @@ impl<'a> Referee<'a> {
         }
     }
 
-    /// For how long a node has not worked while Mainstay could see that.
+    pub fn note_deleted_policy(&mut self, workload: usize) {
+        self.unwatched.insert(workload);
+    }
+
+    fn is_watched(&self, workload: usize) -> bool {
+        self.drill.workloads[workload].is_watched() && !self.unwatched.contains(&workload)
+    }
+
+    /// For how long a node has not worked while a process of Mainstay ran.
     fn down_for(&self, index: usize, now: u64) -> u64 {
         let history = &self.histories[index];
         let since = history.down_since.filter(|_| history.work != Some(Work::Works));
-        since.map_or(0, |since| now.saturating_sub(since.max(self.last_obstructed).max(history.shows_at)))
+        since.map_or(0, |since| now.saturating_sub(since.max(self.last_down).max(history.shows_at)))
     }
 
     /// Whether a node works, or is on its way while another pod of its workload does.
@@ -283,7 +319,7 @@ impl<'a> Referee<'a> {
         // The first block ends the page about a halt, and a restart waits for the second.
         let has_just_resumed = self.halt_paged_at.is_some_and(|at| at < now && now - at <= SLACK);
         let is_overdue = |node: usize| {
-            workload.is_watched()
+            self.is_watched(index)
                 && !has_just_resumed
                 && self.down_for(node, now) > limit
                 && !(self.needs_no_help(fleet, index, node) || is_being_repaired(node) || is_paged(node))
@@ -319,6 +355,7 @@ impl<'a> Referee<'a> {
             // Its history is of the second before.
             current.work(at) != Work::Works
                 && self.down_for(*node, now) > GREEN_FOR
+                && now - self.last_unwritten > SLACK
                 && now - self.histories[*node].last_worked > RELAPSE_NOTICED_WITHIN
         };
         let overdue: Vec<_> =

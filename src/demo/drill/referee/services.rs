@@ -99,7 +99,7 @@ impl Referee<'_> {
             pods().any(|(node, pod)| self.rerouted.contains(&pod.uid) && node.work(at) == Work::Works);
         let is_overloaded =
             pods().any(|(node, _)| node.faults.iter().any(|of| matches!(of.event.fault, Fault::Overload { .. })));
-        let may_reroute = workload.is_watched()
+        let may_reroute = self.is_watched(index)
             && (workload.step("reroute").is_some() || !workload.policy.contains_key("remediation"))
             && self.last_obstructed != at.now;
         let working = pods().filter(|(node, pod)| pod.is_in_service && node.work(at) == Work::Works).count();

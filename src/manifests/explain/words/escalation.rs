@@ -2,6 +2,7 @@
 
 use mainstay_core::{
     plan::Step,
+    plan::ledger::PAUSES_OF_DEAD_PROCESS,
     policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep},
     snapshot::{time_of_relapse, time_to_have_helped},
 };
@@ -71,6 +72,15 @@ impl Page {
                 own(|restart| restart.attempts.is_some()),
                 "a third restart does not help where two did not",
             );
+            if !policy.written.attempts {
+                let longest = duration(PAUSES_OF_DEAD_PROCESS.1);
+                let again =
+                    format!("  but always if it has worked and hangs again, after a pause of at most {longest}");
+                self.line(
+                    if policy.written.cooldown { "  but always if it has worked and hangs again" } else { &again },
+                    false,
+                );
+            }
             let unless = if policy.written.cooldown || policy.written.attempts {
                 String::new()
             } else {

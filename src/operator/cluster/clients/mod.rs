@@ -6,6 +6,7 @@ mod estimate;
 mod retry_after;
 mod server_clock;
 mod skew;
+mod throttling;
 
 use std::{future::Future, sync::Arc, time::Duration};
 
@@ -19,6 +20,7 @@ pub use connection::client_builder;
 pub use estimate::RESOLUTION as CLOCK_RESOLUTION;
 pub use server_clock::ServerClock;
 pub use skew::Skew;
+pub use throttling::repeat_throttled;
 
 use mainstay_core::signal::Mono;
 
@@ -37,8 +39,8 @@ const SILENCE: Duration = Duration::from_secs(30);
 pub struct Clients {
     /// For reads. Retries 429, 503 and 504 within the deadline.
     pub reader: Client,
-    /// For changes, and for the reads right before them. Never retries: kube's default would repeat an eviction for minutes
-    /// after the evidence for it was collected.
+    /// For changes, and for the reads right before them. Repeats only a request that was throttled for a moment: kube's
+    /// default would repeat an eviction for minutes after the evidence for it was collected.
     pub actuator: Client,
     /// For watches. Has no read timeout, because `watch` measures silence itself, and never retries, so that a 504 "too
     /// large resource version" reaches the loop that handles it.
@@ -81,7 +83,7 @@ impl Clients {
         let server = ServerClock::default();
         Ok(Self {
             reader: client(reader, transport, &server, clock)?,
-            actuator: client(actuator, transport, &server, clock)?,
+            actuator: repeat_throttled(client(actuator, transport, &server, clock)?),
             watcher: client(watcher, transport, &server, clock)?,
             server,
             cache_age: CacheAge::default(),

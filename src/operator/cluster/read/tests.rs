@@ -6,7 +6,7 @@ use crate::cluster::fake::{Answer, Fake};
 const NOW: Server = Server(1_793_527_260_000);
 
 fn stop() -> StopRef {
-    StopRef { namespace: "mainstay".into(), name: "mainstay-stop".into() }
+    StopRef { namespace: "mainstay".into(), name: "mainstay-stop".into(), lease: "mainstay".into() }
 }
 
 fn pod() -> Value {

@@ -163,8 +163,7 @@ impl Source {
             .into_iter()
             .collect();
         if !ctx.lead.is_led(now.mono) {
-            banners
-                .push("No replica holds the leader lease: nothing is restarted, and no alert is sent.".to_owned());
+            banners.push("No replica holds the leader lease: nothing is repaired.".to_owned());
         }
         if let Some(waiting) = stores.waiting() {
             banners.push(format!("The data is incomplete: Mainstay waits for {waiting}."));

@@ -1,8 +1,12 @@
 //! Alerts about a failover group: what an operator has to know or do, for as long as it lasts.
 
-use mainstay_core::signal::Now;
-use mainstay_resources::FailoverGroup;
+use mainstay_core::{
+    incident::patience,
+    pod::PodView,
+    signal::{Mono, Now},
+};
 use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
+use mainstay_resources::{FailoverGroup, policy::Role};
 use mainstay_signing::{
     Phase, Record,
     status::{HEAD_PLACEHOLDER, State, Status, disabled, needed},
@@ -22,7 +26,11 @@ use crate::{
 /// An alert fires after so long without a member that signs (milliseconds): a whole failover takes less.
 const SILENT: u64 = 60_000;
 /// The same where a person may still be at work, as between the stop of a validator and `adopt`.
-const UNNOTICED: u64 = 300_000;
+pub const MIGRATION: u64 = 300_000;
+/// The same for a member that should sign, whatever keeps it from that.
+pub const NO_SIGNATURES: u64 = patience(Role::Validator);
+/// Interval between the checks of a group while no replica leads (milliseconds).
+const WITHOUT_LEADER: u64 = 5_000;
 /// An alert fires after so long without a standby (milliseconds): a restart takes less.
 const ALONE: u64 = 3_600_000;
 /// What it means that the finalizer of the active signer's pod is missing.
@@ -135,6 +143,47 @@ pub fn update(
     }
 }
 
+/// A signer needs the API server to reserve heights, so a sound group stops when that is away. Returns when to look again.
+pub fn update_without_leader(of: &Controller, key: &Key, silent_since: Option<Mono>) -> Option<u64> {
+    let (ctx, now) = (&of.ctx, of.ctx.now());
+    let group = ctx.stores.failover.as_ref()?.groups.get(&key.namespace, &key.name).filter(|_| ctx.alerts())?;
+    let status =
+        group.status.as_ref().filter(|_| !is_foreign(ctx, key, &group) && !ctx.is_foreign(&group.spec.network))?;
+    let signer =
+        status.members.iter().find(|member| status.holder.as_ref() == Some(&member.name))?.pod.as_ref()?;
+    let silent_since = (!ctx.fleet().is_signing(signer, now.mono)).then(|| silent_since.unwrap_or(now.mono));
+    let mut memory = Watched::default();
+    memory.silent_since = silent_since;
+    of.remember(key, memory);
+    let alert = FailoverAlert {
+        kind: FailoverAlertKind::Silent,
+        title: "the API server is away, which stops its signing",
+        text: "no replica of Mainstay can renew its lease, and no signature of the key is seen. Without the API server, a \
+               signer stops when its reserved heights are used up, and no standby can take over. Repair the API server: \
+               signing then goes on by itself"
+            .into(),
+    };
+    let epoch = status.epoch.and_then(|epoch| epoch.try_into().ok());
+    let is_due = silent_since.is_some_and(|since| now.mono.since(since) >= SILENT);
+    let mut notices = Vec::from_iter(is_due.then(|| notice(&group, epoch, &alert, timestamp(now.wall))));
+    keep_keys(&mut notices, &ctx.notifier.list_open(&owner(key)));
+    let sinks = ctx.choose_sinks(&group.metadata, &group.spec.notify);
+    let firing = notices.into_iter().map(|notice| Alert { sinks: sinks.clone(), notice }).collect();
+    let goes_on = |key: &str| silent_since.is_some() || find_kind(key) != alert.kind.name();
+    ctx.notifier.sync(&owner(key), firing, Vec::new(), goes_on, timestamp(now.wall));
+    Some(WITHOUT_LEADER)
+}
+
+/// Whether a policy repairs or pages an active signer that does not sign. That of an Ethereum client goes by its counters.
+pub fn is_noticed_by_policy(ctx: &Context, group: &FailoverGroup, signer: &PodView) -> bool {
+    if group.spec.handover.gate.is_none() {
+        return !ctx.fleet().watching(&signer.uid).is_empty();
+    }
+    let all = ctx.known.outages();
+    let here = all.iter().filter(|(policy, _)| policy.namespace == signer.namespace);
+    here.flat_map(|(_, (_, outages))| outages.all()).any(|(_, outage)| outage.pod == signer.name && outage.fails())
+}
+
 fn find_kind(key: &str) -> &str {
     key.rsplit('/').next().unwrap_or(key)
 }
@@ -218,10 +267,11 @@ fn firing(
         title: "it is reported for a double signature",
         text: condition.message.clone(),
     });
-    let unnoticed =
-        memory.unnoticed.clone().filter(|(since, _)| now.mono.since(*since) >= UNNOTICED).map(|(_, text)| {
-            FailoverAlert { kind: FailoverAlertKind::Silent, title: "signing is interrupted", text }
-        });
+    let unnoticed = memory.unnoticed.clone().filter(|(due, _)| now.mono >= *due).map(|(_, text)| FailoverAlert {
+        kind: FailoverAlertKind::Silent,
+        title: "signing is interrupted",
+        text,
+    });
     // No operator may be left there to page it.
     let lost: Vec<_> = memory.sites.watch.list_silent_sites(SILENT).collect();
     let lost_site = (!lost.is_empty()).then(|| FailoverAlert {
@@ -379,8 +429,8 @@ mod tests {
     #[test]
     fn validator_that_was_stopped_and_not_adopted_is_paged_after_five_minutes() {
         let mut memory = Watched::default();
-        memory.unnoticed = Some((Mono(0), "Next: adopt".into()));
-        let pages = [UNNOTICED - 1, UNNOTICED].map(|at| {
+        memory.unnoticed = Some((Mono(MIGRATION), "Next: adopt".into()));
+        let pages = [MIGRATION - 1, MIGRATION].map(|at| {
             let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
             let notices = firing(&group(), None, &Ok(Status::new(State::NotBegun, "")), &mut memory, now).unwrap();
             notices

@@ -38,7 +38,7 @@ pub struct Watched {
     pub(super) before: Option<String>,
     /// Since when no member can be seen to sign.
     pub(super) silent_since: Option<Mono>,
-    /// Since when the key has not signed while no policy would page that, and what to do.
+    /// If the key does not sign and no policy would page that: when the page is due, and what to do.
     pub(super) unnoticed: Option<(Mono, String)>,
     /// When a punishment by the chain was reported first and last, as long as it is reported.
     punished: Option<(Mono, Mono)>,

@@ -48,8 +48,9 @@ impl Controller {
         let ctx = &self.ctx;
         if !ctx.leads() {
             // The memory would be outdated: it misses what happens until this process leads again.
+            let silent_since = self.recall(&key).silent_since;
             self.forget(&key);
-            return None;
+            return alerts::update_without_leader(&self, &key, silent_since);
         }
         if key.name == orphans::NO_GROUP {
             return orphans::answer_orders(&self, &key.namespace).await;
@@ -83,7 +84,9 @@ impl Controller {
         if let (Ok(Status { state: State::NotBegun, message }), Some(seen)) = (&mut status, &seen)
             && let Some(step) = migration::follow(ctx, &group, seen).await
         {
-            unnoticed = step.has_stopped.then(|| format!("the former validator has stopped. {}", step.text));
+            unnoticed = step
+                .has_stopped
+                .then(|| (alerts::MIGRATION, format!("the former validator has stopped. {}", step.text)));
             *message = step.text;
         }
         let record = seen.as_ref().and_then(Observation::record);
@@ -96,6 +99,7 @@ impl Controller {
             if let Ok(Status { state: State::Held, message }) = &mut status
                 && let Some(wait) = head.and_then(|head| memory.note_wait_for_floor(head.0, floor))
             {
+                unnoticed = Some((alerts::NO_SIGNATURES, wait.clone()));
                 *message = wait;
             }
         }
@@ -106,15 +110,16 @@ impl Controller {
             Some((seen, record)) => memory.signatures.ask(ctx, &group, seen, record).await,
             None => memory.signatures = signatures::Signatures::default(),
         }
-        let is_unwatched = seen.as_ref().is_some_and(|seen| {
-            seen.pods.iter().any(|(_, pod)| seen.is_active(pod) && ctx.fleet().watching(&pod.uid).is_empty())
-        });
-        if is_unwatched && memory.signatures.are_on_chain == Some(false) {
-            unnoticed =
-                Some("the chain shows no signatures of its key: read the logs of the active member".into());
+        let signer = seen.as_ref().and_then(|seen| seen.pods.iter().find(|(_, pod)| seen.is_active(pod)));
+        if memory.signatures.are_on_chain == Some(false)
+            && signer.is_some_and(|(_, pod)| !alerts::is_noticed_by_policy(ctx, &group, pod))
+        {
+            let text = "the chain shows no signatures of its key: read the logs of the active member";
+            unnoticed = Some((alerts::NO_SIGNATURES, text.into()));
         }
-        let since = memory.unnoticed.as_ref().map_or_else(|| ctx.clock.mono(), |(since, _)| *since);
-        memory.unnoticed = unnoticed.map(|text| (since, text));
+        let now = ctx.clock.mono();
+        let due = memory.unnoticed.as_ref().map(|(due, _)| *due);
+        memory.unnoticed = unnoticed.map(|(patience, text)| (due.unwrap_or_else(|| now.plus(patience)), text));
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.gate.is_some() && is_held) {
             observe::allowed_misses(&self, Some(seen), &mut memory).await;
             memory.unknown_requests.ask(ctx, seen).await;

@@ -1,5 +1,7 @@
 //! The check before each action: live state, guards and approvals.
 
+use futures::future::{join, join3};
+use kube::api::ObjectMeta;
 use mainstay_core::{
     plan::{
         self, Approval, Asked, DecisionContext, Facts, Guard, GuardResult, Hours, Step, all, ledger, ownership,
@@ -29,11 +31,11 @@ impl RunningRemediation<'_> {
             .then(|| ctx.known.live_checks.take_passed(&spec.target.uid, self.order.step, ctx.clock.mono()))
             .flatten();
         let was_checked = proposed.is_some();
-        let (record, live) = if let Some(live) = proposed {
-            (ctx.read_recent_ledger(&spec.network).await, Ok(live))
+        let (record, live, stored_policy) = if let Some(live) = proposed {
+            (ctx.read_recent_ledger(&spec.network).await, Ok(live), Ok(None))
         } else {
-            Box::pin(futures::future::join(ledgers::get(&ctx.clients.actuator, &spec.network), self.read_live()))
-                .await
+            let record = ledgers::get(&ctx.clients.actuator, &spec.network);
+            Box::pin(join3(record, self.read_live(), self.read_policy())).await
         };
         let record = record.map_err(|error| error.to_string())?;
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
@@ -70,7 +72,7 @@ impl RunningRemediation<'_> {
             self.recall_batch(&snapshot, Server(locked_at), now.server);
         }
         if !was_checked {
-            self.is_current(&snapshot.policy).await?;
+            self.compare_policies(&snapshot.policy, stored_policy?.as_ref())?;
         }
         let Some(target) = self.target(&snapshot) else {
             return refuse(Guard::Moved, "the pod is no longer a target of the policy".into());
@@ -112,10 +114,12 @@ impl RunningRemediation<'_> {
         };
         let protected = |pod: &mainstay_core::pod::PodView| ctx.installation.is_protected(pod);
         // Always asked: only the snapshot below shows whether the target is silent.
-        let peers = if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
-            Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
-        } else {
-            PeerView::Unread
+        let peers = async {
+            if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
+                Others::default().say(ctx, &spec.policy.uid, &spec.target.uid).await
+            } else {
+                PeerView::Unread
+            }
         };
         let live = cluster::read_live(
             actuator,
@@ -126,7 +130,8 @@ impl RunningRemediation<'_> {
             cluster::Also { services: services.as_ref(), ..self.also() },
             &protected,
         );
-        Ok(Live { peers, ..live.await? })
+        let (peers, live) = join(peers, live).await;
+        Ok(Live { peers, ..live? })
     }
 
     /// The current target. A manual request under a policy that does not act is still blocked by another that does.
@@ -142,19 +147,26 @@ impl RunningRemediation<'_> {
 
     /// Fails while the cached policy is outdated, so that a new mode, pause or limit applies at once.
     pub(super) async fn is_current(&self, policy: &Policy) -> Result<(), String> {
+        self.compare_policies(policy, self.read_policy().await?.as_ref())
+    }
+
+    async fn read_policy(&self) -> Result<Option<ObjectMeta>, String> {
         if self.order.step == Step::Page {
+            return Ok(None);
+        }
+        let (actuator, name) = (&self.ctx.clients.actuator, &self.object.spec.policy.name);
+        let stored = cluster::read_metadata::<NodeHealthPolicy>(actuator, &self.key.namespace, name).await;
+        stored.map_err(|error| error.to_string())
+    }
+
+    fn compare_policies(&self, cached: &Policy, stored: Option<&ObjectMeta>) -> Result<(), String> {
+        let is_same = |stored: &ObjectMeta| {
+            stored.uid.as_ref() == Some(&cached.id.uid) && stored.generation == Some(cached.generation)
+        };
+        if self.order.step == Step::Page || stored.is_some_and(is_same) {
             return Ok(());
         }
-        let id = &policy.id;
-        let live = cluster::read_metadata::<NodeHealthPolicy>(&self.ctx.clients.actuator, &id.namespace, &id.name);
-        let live = live.await.map_err(|error| error.to_string())?;
-        let same = |live: &kube::api::ObjectMeta| {
-            live.uid.as_ref() == Some(&id.uid) && live.generation == Some(policy.generation)
-        };
-        match live {
-            Some(live) if same(&live) => Ok(()),
-            _ => Err(format!("policy {} has changed, and the cache is not up to date yet", id.name)),
-        }
+        Err(format!("policy {} has changed, and the cache is not up to date yet", cached.id.name))
     }
 
     /// Whether the step is approved, if it needs approval.

@@ -121,15 +121,17 @@ pub(super) async fn of_policy(
     (firing, over): (Vec<Alert>, Vec<Alert>),
     now: Now,
 ) {
-    // This replica may have lost the lease meanwhile; the alerts then belong to the next leader.
-    if !ctx.leads() {
+    // Another replica may have taken the lease meanwhile; the alerts then belong to that one.
+    if !ctx.alerts() {
         return;
     }
     let in_delivery: BTreeSet<_> = journal.iter().filter_map(|of| step_alerts::find_key_in_delivery(of)).collect();
     let id = &snapshot.policy.id;
     let keep = |key: &str| in_delivery.contains(key);
     ctx.notifier.sync(&owner(&id.namespace, &id.name), firing, over, keep, timestamp(now.wall));
-    for object in journal.iter().filter(|entry| step_alerts::has_ended_for_good(entry, snapshot, now)) {
+    for object in
+        journal.iter().filter(|entry| ctx.leads() && step_alerts::has_ended_for_good(entry, snapshot, now))
+    {
         if let Err(error) = journal::mark_alert_ended(&ctx.clients.actuator, object, now.server).await {
             tracing::warn!(remediation = object.metadata.name, %error, "could not record the end of an alert");
         }
@@ -144,7 +146,7 @@ pub(super) fn update(
     others: bool,
     now: Now,
 ) {
-    if ctx.leads() {
+    if ctx.alerts() {
         ctx.notifier.sync(owner, firing, over, |_| others, timestamp(now.wall));
     }
 }

@@ -13,7 +13,7 @@ use mainstay_core::{
     signal::{Now, Server},
     snapshot::{Pace, PolicySnapshot, SyncFacts, TargetSnapshot},
 };
-use mainstay_resources::{NodeRemediation, Phase, reported::Cause};
+use mainstay_resources::{NodeRemediation, Phase, policy::Mode, reported::Cause};
 
 use super::{Decided, step_alerts};
 use crate::controller::context::Context;
@@ -67,7 +67,10 @@ pub(super) fn list_handling<'a>(
     for entry in journal {
         let Some(outage) = outages.of(&entry.spec.target.slot) else { continue };
         let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
-        let is_stuck = entry.phase() == Phase::Pending && now.server.since(Server(created)) > BEGINS_WITHIN;
+        // An approval may come long after the creation.
+        let is_untaken = entry.phase() == Phase::Pending
+            || (entry.phase() == Phase::Acting && snapshot.policy.mode != Mode::Approve);
+        let is_stuck = is_untaken && now.server.since(Server(created)) > BEGINS_WITHIN;
         let step = Step::of(&entry.spec.action);
         if step.resizes() {
             if is_repaired_by_resize(snapshot, entry, now) {

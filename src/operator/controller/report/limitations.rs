@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    limitations::{Cluster, limitations, list_protection},
+    limitations::{Cluster, Limitation, limitations, list_protection},
     plan::{DecisionContext, Hours, steps::Right},
     policy::Key,
     policy::Step,
@@ -27,6 +27,7 @@ pub(super) async fn condition(
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
     let service_obstacle = obstacles::read_service_obstacle(ctx, snapshot, now.mono).await;
     let eviction_obstacle = obstacles::read_eviction_obstacle(ctx, snapshot, now.mono).await;
+    let dependent_service = obstacles::read_dependent_service(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
     let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
     let (has_answered, nodes, needs) = {
@@ -55,7 +56,9 @@ pub(super) async fn condition(
         granted: &granted,
         now: now.mono,
     };
-    let found = limitations(policy, Some(&snapshot.network), Some(&cluster));
+    let risk = |message| Limitation { reason: ConditionReason::NeedsMainstay, field: "spec.remediation", message };
+    let mut found = Vec::from_iter(dependent_service.map(risk));
+    found.extend(limitations(policy, Some(&snapshot.network), Some(&cluster)));
     let is_named = |group: &Arc<FailoverGroup>| {
         group.metadata.namespace.as_ref() == Some(&key.namespace)
             && group.metadata.name.as_ref() == policy.escalation.failover.as_ref().map(|step| &step.group)

@@ -86,13 +86,14 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
     }
     let client = &ctx.clients.actuator;
     // A failed read leaves a cause less exact, and delays no alert.
-    for machine in machines.into_iter().take(MOST_READS) {
+    let most_reads = if ctx.leads() { MOST_READS } else { 0 };
+    for machine in machines.into_iter().take(most_reads) {
         match ctx.read_machine_loss(&machine).await {
             Ok(how) => seen.lost_machines.extend(how.map(|how| (machine, how.to_owned()))),
             Err(_) => break,
         }
     }
-    for replica in absent.into_iter().take(MOST_READS) {
+    for replica in absent.into_iter().take(most_reads) {
         match cluster::read_pod_is_wanted(client, &key.namespace, &replica).await {
             Ok(wanted) => seen.wanted.extend(wanted.map(|wanted| (replica, wanted))),
             Err(_) => break,
@@ -169,7 +170,7 @@ pub(super) fn review(
     let handling = super::handling::list_handling(ctx, snapshot, decided, journal, outages, now);
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
     outages.note_cover(&of_others, now.mono);
-    let next = outages.review(snapshot, snapshot.policy.pages(), of_replica, now.mono);
+    let next = outages.review(snapshot, of_replica, now.mono);
     outages.store(history, now);
     for incident in outages.take_ended_incidents() {
         super::remediation::send_summary(ctx, &incident, journal, now);

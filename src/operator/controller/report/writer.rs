@@ -110,6 +110,10 @@ pub async fn write_reports(ctx: Arc<Context>, stop: CancellationToken) {
 
 async fn write_in_turn(ctx: Arc<Context>, subject: Subject, stop: CancellationToken) -> Option<u64> {
     ctx.reports.lock().get(&subject)?;
+    // Without a leader, the next status continues this one, so that conditions keep their age.
+    if ctx.alerts() && !ctx.leads() {
+        return Some(LONGEST_PAUSE);
+    }
     stop.run_until_cancelled(wait_for_steps(&ctx, &subject)).await;
     let begun = ctx.clock.mono();
     write(&ctx, &subject).await;

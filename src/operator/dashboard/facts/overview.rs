@@ -32,6 +32,7 @@ pub struct Overview {
     filtered: bool,
     /// Whether the policies could not be read.
     unread: bool,
+    has_alarm: bool,
 }
 
 /// Listed at most.
@@ -45,6 +46,7 @@ impl Overview {
         let mut overview = Self {
             filtered: filter.is_set(),
             unread: state.policies.is_empty() && !state.notes.is_empty(),
+            has_alarm: state.has_alarm,
             ..Self::default()
         };
         let open_steps: Vec<_> = state
@@ -113,6 +115,9 @@ impl Overview {
         let problems = self.problems.len() + self.more;
         if self.unread {
             return "The policies could not be read".to_owned();
+        }
+        if self.has_alarm && self.urgent == 0 {
+            return "The warning above needs you now".to_owned();
         }
         if self.filtered && problems == 0 {
             return "Nothing that matches needs attention".to_owned();

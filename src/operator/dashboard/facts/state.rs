@@ -44,6 +44,8 @@ pub struct State {
     pub relayers: BTreeMap<(String, String), RelayerValues>,
     /// What everyone must know: an emergency stop, a missing leader, missing permissions.
     pub banners: Vec<String>,
+    /// Whether the first of them needs a person, whatever the statuses say.
+    pub has_alarm: bool,
     /// What the visitor may not read.
     pub notes: Vec<String>,
     /// Shared by the states of a source, so that each decision is read once.

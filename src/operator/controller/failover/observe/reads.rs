@@ -202,14 +202,13 @@ fn invalid(ctx: &Context, group: &FailoverGroup, identity: Option<&Identity>) ->
 
 /// Only those of this site.
 async fn pods(of: &Controller, namespace: &str, group: &FailoverGroup) -> Result<Vec<(String, PodView)>, Failed> {
-    let (mut pods, site) = (Vec::new(), of.find_site(group).map(|site| &site.name));
-    for member in group.spec.members.iter().filter(|member| member.site.as_ref() == site) {
-        let Some(name) = member.pod_name() else { continue };
-        pods.extend(
-            read_pod(&of.ctx.clients.actuator, namespace, &name).await?.map(|pod| (member.name.clone(), pod)),
-        );
-    }
-    Ok(pods)
+    let site = of.find_site(group).map(|site| &site.name);
+    let here = group.spec.members.iter().filter(|member| member.site.as_ref() == site);
+    let reads =
+        here.filter_map(|member| Some((member.name.clone(), member.pod_name()?))).map(async |(member, pod)| {
+            Ok::<_, Failed>(read_pod(&of.ctx.clients.actuator, namespace, &pod).await?.map(|pod| (member, pod)))
+        });
+    Ok(futures::future::try_join_all(reads.collect::<Vec<_>>()).await?.into_iter().flatten().collect())
 }
 
 fn candidates(ctx: &Context, group: &FailoverGroup, pods: &[(String, PodView)], now: Mono) -> Vec<Candidate> {

@@ -84,8 +84,11 @@ impl RunningRemediation<'_> {
     /// A step that has begun is finished whatever the other guards say by then: half of it is worse than none.
     pub(super) async fn advance(&self, stage: u8) -> Event {
         let progress = match cluster::read_stop(&self.ctx.clients.actuator, &self.ctx.installation.stop).await {
-            Ok(Stop::Go) => perform!(self.order.step, advance(self, stage)),
-            Ok(Stop::Stopped(why)) => Progress::Waits(format!("emergency stop is active: {why}")),
+            // Halfway through a failover to a standby, neither workload has a pod.
+            Ok(Stop::Stopped(why)) if self.order.step != Step::Standby => {
+                Progress::Waits(format!("emergency stop is active: {why}"))
+            }
+            Ok(_) => perform!(self.order.step, advance(self, stage)),
             Err(error) => Progress::Waits(error.to_string()),
         };
         Event::Advanced { progress, now: self.ctx.now().server.0 }

@@ -1,0 +1,56 @@
+//! Where new pods get the labels that Services select. A Service may select one only if that is not Mainstay, or a rollout would
+//! empty it while Mainstay is down.
+
+use mainstay_core::pod::label_admission::{BINDING, gives_label, write_binding, write_policy};
+use mainstay_resources::IN_ROTATION;
+use serde_json::Value;
+
+use super::{Inventory, Workload, yaml::Resource};
+
+impl Workload {
+    pub(crate) fn has_label_in_template(&self) -> bool {
+        self.labels_in_template.contains(&IN_ROTATION)
+    }
+
+    /// Whether a Service selects its pods by this label.
+    pub(crate) fn is_selected_by(&self, inventory: &Inventory, label: &str) -> bool {
+        inventory.list_selecting("Service", self).any(|service| !service["spec"]["selector"][label].is_null())
+    }
+}
+
+impl Inventory {
+    /// Whether new pods of a workload get the label without Mainstay.
+    pub(crate) fn gives_label(&self, workload: &Workload, label: &str) -> bool {
+        let is_for_it = |binding| gives_label(binding, label, &workload.namespace, &workload.labels);
+        workload.labels_in_template.contains(&label) || self.list(BINDING, "").iter().any(is_for_it)
+    }
+
+    /// The same, once the output of `discover` is applied.
+    pub(crate) fn will_give_label(&self, workload: &Workload, label: &str) -> bool {
+        self.admission_version.is_some() || self.gives_label(workload, label)
+    }
+
+    /// Adds the binding that a workload lacks, and before the first one its admission policy.
+    pub(crate) fn add_binding(
+        &self,
+        resources: &mut Vec<Resource>,
+        (workload, name): (&Workload, &str),
+        label: &str,
+        selector: &Value,
+    ) {
+        let Some(version) = self.admission_version.filter(|_| !self.gives_label(workload, label)) else { return };
+        let policy = write_policy(version, label);
+        if resources.iter().all(|resource| resource.object != policy) {
+            let about =
+                format!("Gives new pods the label {label}, so that their Services never depend on Mainstay.");
+            resources.push(Resource::of(about, policy));
+        }
+        let binding = write_binding(version, label, (&workload.namespace, name), &selector["matchLabels"]);
+        resources.push(Resource::of(String::new(), binding));
+    }
+}
+
+/// What to do where [`Inventory::will_give_label`] is false.
+pub(crate) fn advise_label(workload: &Workload, label: &str) -> String {
+    format!("add the label {label}: \"true\" to the pod template of {}", workload.name)
+}
