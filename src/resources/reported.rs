@@ -263,6 +263,8 @@ words! {
         DryRun,
         // Failed.
         StillUnhealthy,
+        /// The new process has worked, and hangs again.
+        Relapsed,
         Unverified,
         JobFailed,
         NotConfirmed,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::{NodeRemediation, Phase};
+use mainstay_resources::{NodeRemediation, Phase, reported::RemediationReason};
 
 use super::{PolicyEntry, TargetEntry, WorkPeriods, releases::mono_of};
 use crate::{
@@ -64,6 +64,11 @@ impl PolicySnapshot {
             let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
             let restarted_at = last.map(|(at, _)| mono_of(*at, now));
             target.facts.past = describe_past(&self.policy, target, periods, restarted_at, is_standby);
+            if known.is_some_and(|known| known.has_worked_and_hangs(&self.policy, now.mono))
+                && target.facts.pace != Some(Pace::Signs)
+            {
+                (target.facts.past.is_idle, target.facts.past.is_dead) = (true, true);
+            }
         }
         let replicas: BTreeMap<_, _> = self
             .targets
@@ -194,6 +199,10 @@ fn judge_failovers(policy: &Policy, taken: &Steps<'_>, now: Server) -> Results {
     failovers.iter().enumerate().filter_map(judge).collect()
 }
 
+fn has_relapsed(step: &NodeRemediation) -> bool {
+    step.status.as_ref().is_some_and(|status| status.reason == RemediationReason::Relapsed.name())
+}
+
 /// `own`: those of one replica.
 fn judge_restarts(policy: &Policy, own: &Steps<'_>, last: &LastRestart<'_>, now: Server) -> Results {
     let work = last.replacement.and_then(|target| target.facts.past.work_since_restart);
@@ -202,7 +211,7 @@ fn judge_restarts(policy: &Policy, own: &Steps<'_>, last: &LastRestart<'_>, now:
             Some((_, next)) if has_lasted(policy, step, Server(next.spec.breach_at)) => StepResult::Helped,
             None if work >= Some(time_to_have_helped(policy.role)) => StepResult::Helped,
             None if last.find_working().is_some() => StepResult::Works,
-            _ if step.phase() == Phase::Succeeded => StepResult::Relapsed,
+            _ if step.phase() == Phase::Succeeded || has_relapsed(step) => StepResult::Relapsed,
             _ => StepResult::Unproven,
         };
         Some((step.metadata.uid.clone().filter(|_| now.since(*at) < DAY)?, result))

@@ -334,7 +334,7 @@ fn target_facts(
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.known_since),
-        start: entry.find_start(target, now, server),
+        start: fleet.find_start(entry, target, now, server),
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent,
         down: !target.pod.ready && is_silent,

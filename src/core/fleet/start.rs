@@ -2,9 +2,10 @@
 //! for all roles: a process that has not worked since its start is left alone while anything shows that it advances. If nothing
 //! can show that, it gets the time that its software may need.
 
-use super::{PolicyEntry, TargetEntry, seen::sync, snapshot::has_head};
+use super::{Fleet, PolicyEntry, TargetEntry, seen::sync, snapshot::has_head};
 use crate::{
     health::HealthState,
+    plan::steps::Right,
     policy::{Policy, SourceKind},
     signal::{
         Fault, Mono, Server, Signal,
@@ -22,19 +23,25 @@ const COUNTS_WITHIN: u64 = 3 * 60_000;
 /// minutes or more on large ones (its issue 1536).
 const LONGEST_SCAN: u64 = 30 * 60_000;
 
-impl PolicyEntry {
-    pub(super) fn find_start(&self, target: &TargetEntry, now: Mono, server: Server) -> Start {
-        let (policy, pod, answers) = (&self.policy, &target.pod, &target.answers);
+impl Fleet {
+    pub(super) fn find_start(
+        &self,
+        entry: &PolicyEntry,
+        target: &TargetEntry,
+        now: Mono,
+        server: Server,
+    ) -> Start {
+        let (policy, pod, answers) = (&entry.policy, &target.pod, &target.answers);
         let fault = target.state.latest_values.fault;
         let progress = target.find_progress(policy, now).map(Start::Progresses);
         if let Some(until) = target.find_end_of_scan(policy, now, server) {
             return progress.unwrap_or(Start::Unseen(Some(until)));
         }
-        if !self.answers.has_been_open(pod) && fault != Some(Fault::Hung) && !pod.is_pending() {
+        if !entry.answers.has_been_open(pod) && fault != Some(Fault::Hung) && !pod.is_pending() {
             return Start::NoPodHasAnswered;
         }
         progress.unwrap_or_else(|| match answers.start(pod, fault) {
-            Start::Done if target.may_migrate(policy, now) => Start::Unseen(None),
+            Start::Done if !self.is_granted(Right::Logs) && target.may_migrate(policy, now) => Start::Unseen(None),
             Start::Done => {
                 let answer = answers.find_answer_deadline(pod, policy, target.state.health());
                 let end = answer.max(target.find_work_deadline(policy));
@@ -54,6 +61,17 @@ impl TargetEntry {
         } else {
             self.has_worked() && self.state.latest_values.last_known(ATTESTATIONS).all(|count| count.micros > 0)
         }
+    }
+
+    /// Whether its present process has worked for a while, and has not answered since for more than a pause. One that keeps hanging
+    /// counts as unreliable, and so is never seen to be healthy.
+    pub(super) fn has_worked_and_hangs(&self, policy: &Policy, now: Mono) -> bool {
+        let (answers, health) = (&self.answers, self.state.health());
+        let has_worked = answers.first.zip(answers.last).is_some_and(|(first, last)| last.since(first) >= PAUSE)
+            && (!has_head(policy, self) || self.run.has_imported());
+        has_worked
+            && answers.hung_since.is_some_and(|since| now.since(since) >= PAUSE)
+            && health.firing().any(|finding| finding.signal == Some(Signal::Reachable))
     }
 
     /// Whether it has been level with a chain whose next block may take hours.
@@ -98,8 +116,8 @@ impl TargetEntry {
         (matches!(source.kind, SourceKind::Hermes(_)) && holds_requests).then(|| now.plus(left))
     }
 
-    /// Whether a node has shown no block and no other progress since its start. A migration may take hours, and not every
-    /// one logs its progress.
+    /// Whether a node has shown no block and no other progress since its start. A migration may take hours, and only its log
+    /// tells it from a fault.
     fn may_migrate(&self, policy: &Policy, now: Mono) -> bool {
         let (_, progress) = sync(&self.state.latest_values, policy.limits.evidence_max_age, now);
         let has_synced = matches!(progress, SyncFacts::MovedAt(at) if Some(at) > self.answers.first.map(|first| first.plus(PAUSE)));

@@ -21,6 +21,14 @@ impl Fleet {
         (now.since(since) >= entry.policy.clear_for()).then(|| target.pod.name.clone())
     }
 
+    /// The first pod of a policy that fits, if it has worked and hangs. It will not recover by more waiting.
+    pub fn find_relapsed_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Option<String> {
+        let entry = self.policies.get(key)?;
+        let target = entry.targets.values().find(|target| fits(&target.pod))?;
+        let has_relapsed = target.has_worked_and_hangs(&entry.policy, now) && !self.still_signs(entry, target, target, now);
+        has_relapsed.then(|| target.pod.name.clone())
+    }
+
     /// Observes the first pod of a policy that fits.
     pub fn observe_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Observation {
         let Some(entry) = self.policies.get(key) else {

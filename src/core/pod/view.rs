@@ -133,7 +133,7 @@ impl PodView {
     }
 
     /// Whether it has taken the place of the pod `former` (uid), which was the replica `slot`.
-    pub(crate) fn replaces(&self, slot: &str, former: &str) -> bool {
+    pub fn replaces(&self, slot: &str, former: &str) -> bool {
         // A name that is not the pod's own may be with a sibling until the remediation is in the cache.
         let is_known = match &self.replica {
             Some(replica) => replica.slot == slot && replica.last_target.as_deref() == Some(former),

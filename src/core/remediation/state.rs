@@ -173,6 +173,8 @@ pub enum Progress {
 pub enum Observation {
     /// This pod no longer hangs, and stays unhealthy for a reason that no step can end.
     Answers(String),
+    /// This pod has worked since the step, and hangs again.
+    Relapsed(String),
     /// The replacement has been healthy for `lasted` milliseconds, by samples newer than the action, and its head has risen.
     Healthy {
         /// The name of the replacement, or of the new active signer.

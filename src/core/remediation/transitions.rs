@@ -328,6 +328,9 @@ fn observed(order: &Order, deadline: i64, observation: Observation, now: i64) ->
             (State::Ending(last), Effect::Write(entry))
         }
         Observation::Failed(why) => end(Phase::Failed, failure, why, true),
+        Observation::Relapsed(pod) => {
+            end(Phase::Failed, RemediationReason::Relapsed, format!("{pod} has worked, and hangs again"), true)
+        }
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::StillUnhealthy, why, true),
         Observation::Answers(pod) => {
             let message = format!("{pod} answers again, and still needs funds or an update of its light client");
@@ -359,7 +362,7 @@ fn confirmed(
         Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
             end(Phase::Succeeded, success, message(&pod), true)
         }
-        Observation::Failed(why) => end(Phase::Failed, RemediationReason::NotConfirmed, why, true),
+        Observation::Failed(why) | Observation::Relapsed(why) => end(Phase::Failed, RemediationReason::NotConfirmed, why, true),
         Observation::NotYet(why) | Observation::Unknown(why) if over => {
             end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
         }
@@ -375,7 +378,7 @@ fn handed_over(deadline: i64, observation: Observation, over: bool) -> (State, E
         Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
             end(Phase::Succeeded, RemediationReason::HandedOver, format!("{pod} is the active signer"), true)
         }
-        Observation::Failed(why) => end(Phase::Failed, RemediationReason::OrderRefused, why, true),
+        Observation::Failed(why) | Observation::Relapsed(why) => end(Phase::Failed, RemediationReason::OrderRefused, why, true),
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::NotInTime, why, true),
         Observation::Unknown(why) if over => end(Phase::Failed, RemediationReason::Unverified, why, true),
         Observation::NotYet(_) | Observation::Unknown(_) => {

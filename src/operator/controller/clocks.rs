@@ -26,8 +26,8 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
         }
         if ctx.leads() {
             report::clocks(&ctx, skew, now);
-        } else {
-            // Drops alerts that a reconcile added after the lease was lost.
+        } else if !ctx.alerts() {
+            // Drops alerts that a reconcile added after another replica took over.
             ctx.notifier.hand_over();
         }
         let machine = now.wall.0.saturating_sub(now.server.0);

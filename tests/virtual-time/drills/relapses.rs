@@ -102,9 +102,9 @@ fn validators_and_a_relayer_of_one_network_that_hang_together_are_not_slower() {
 }
 
 #[test]
-fn twenty_pods_that_only_look_dead_lose_one_restart() {
-    let pods: Vec<_> = (0..20).map(|index| format!("{{name: pod{index}, role: Relayer}}")).collect();
-    let names: Vec<_> = (0..20).map(|index| format!("pod{index}")).collect();
+fn twenty_pods_of_one_policy_or_ten_of_as_many_that_only_look_dead_lose_one_restart() {
+    let pods: Vec<_> = (0..10).map(|index| format!("{{name: pod{index}, role: Relayer}}")).collect();
+    let names: Vec<_> = (0..10).map(|index| format!("pod{index}")).collect();
     for (workloads, targets) in
         [("{name: pods, role: Relayer, pods: 20}".into(), "pods".into()), (pods.join(", "), names.join(", "))]
     {

@@ -1,6 +1,7 @@
 //! Removes the pod, or restarts only its container if its removal would cost data or risk a key.
 
 use mainstay_core::{
+    pod::PodView,
     plan::steps::acted_at,
     policy::SourceKind,
     remediation::{Observation, Outcome},
@@ -37,6 +38,11 @@ impl Perform for Restart {
     async fn observe(running: &RunningRemediation<'_>) -> Observation {
         if let Some(why) = find_idle_validator(running).or_else(|| find_next_switch(running)) {
             return Observation::Failed(why);
+        }
+        let (target, now) = (&running.object.spec.target, running.ctx.clock.mono());
+        let is_new = |pod: &PodView| pod.replaces(&target.slot, &target.uid) || pod.was_restarted_by(&running.uid);
+        if let Some(pod) = running.ctx.fleet().find_relapsed_pod(&running.policy_key(), &is_new, now) {
+            return Observation::Relapsed(pod);
         }
         let pod = running.cached_pod().filter(|pod| !pod.terminating);
         let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
