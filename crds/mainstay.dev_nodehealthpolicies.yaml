@@ -998,8 +998,8 @@ spec:
                     properties:
                       addLabel:
                         description: |-
-                          Put the label `mainstay.dev/in-rotation` on targets that lack it, for pod templates that cannot be changed. A Service
-                          that selects by it then gets no new pods while Mainstay is down. Only a policy that acts begins to label a workload.
+                          Put the label `mainstay.dev/in-rotation` on targets that lack it. New pods should get it from their template or an
+                          admission policy, or they get no traffic while Mainstay is down. Only a policy that acts begins to label a workload.
                         type: boolean
                       after:
                         description: |-

@@ -248,9 +248,11 @@ fn lone_pod_that_is_replaced_after_a_hang_is_not_lost() {
 }
 
 #[test]
-fn policy_that_only_observes_pages_only_about_itself() {
+fn policy_that_only_observes_pages_unless_it_turns_that_off() {
     let observes = |pods| Bench::of(pods, &json!({"mode": "Observe"}));
-    assert_eq!(observes(2).run(700, |_| Silent), None);
+    assert_eq!(observes(2).run(700, |_| Silent), Some(605));
+    let is_off = json!({"mode": "Observe", "remediation": {"page": {"enabled": false}}});
+    assert_eq!(Bench::of(2, &is_off).run(700, |_| Silent), None);
     assert_eq!(observes(2).run_all(100, |_, _| Silent), Some(90));
     assert!(observes(1).run(700, |_| NotAsked).is_some());
 }

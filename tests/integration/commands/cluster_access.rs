@@ -155,6 +155,7 @@ async fn status_warns_of_an_expired_lease_and_of_no_policy() {
     for (renewed_ago, has_leader) in [(-600, true), (600, false)] {
         let output = Cli::new(&cluster(&["ops"], renewed_ago).await, "token").run(&["status"]).await;
         assert_eq!(output.stdout.contains("ops/mainstay has no leader since"), !has_leader, "{output:?}");
-        assert!(output.code == Some(1) && output.stdout.contains("Nothing is watched yet"), "{output:?}");
+        assert_eq!(output.stdout.contains("Nothing is watched yet"), has_leader, "{output:?}");
+        assert!(output.code == Some(1) && output.stdout.contains("`mainstay discover` prints"), "{output:?}");
     }
 }

@@ -40,9 +40,12 @@ fn describe_beacon_node(engine: &str) -> Value {
 
 #[test]
 fn full_nodes_get_the_label_and_a_service_and_keep_their_grace() {
-    let proposal = guess(&join(&[describe_geth()]));
+    let mut geth = describe_geth();
+    assert!(guess(&join(&[geth.clone()])).to_list()["items"][2].is_null(), "only Mainstay would give the label");
+    geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
+    let proposal = guess(&join(&[geth]));
     let items = &proposal.to_list()["items"];
-    assert_eq!(items[1]["spec"]["remediation"], json!({"reroute": {"addLabel": true}, "restart": {}, "page": {}}));
+    assert_eq!(items[1]["spec"]["remediation"], json!({"reroute": {}, "restart": {}, "page": {}}));
     assert_eq!(items[2]["spec"]["selector"], json!({"app": "geth", LABEL: "true"}));
     assert!(proposal.format_table().contains("restart, re-route"));
 }

@@ -24,7 +24,8 @@ fn describe_nodes(name: &str, replicas: u8) -> Value {
         "ports": ports.map(|(name, number)| json!({"name": name, "containerPort": number}))});
     json!({"apiVersion": "apps/v1", "kind": "StatefulSet", "metadata": {"name": name, "namespace": "eth"},
         "spec": {"replicas": replicas, "selector": {"matchLabels": {"app": "geth"}},
-            "template": {"metadata": {"labels": {"app": "geth"}}, "spec": {"containers": [container]}}}})
+            "template": {"metadata": {"labels": {"app": "geth", "mainstay.dev/in-rotation": "true"}},
+                "spec": {"containers": [container]}}}})
 }
 
 async fn discover(objects: &[Value], flags: &str) -> Output {
@@ -37,7 +38,7 @@ async fn discover(objects: &[Value], flags: &str) -> Output {
 async fn proxy_has_only_the_ports_of_clients_and_is_not_taken_for_a_node() {
     let nodes = [describe_nodes("geth", 3)];
     let printed = discover(&nodes, "--proxy").await;
-    let objects = documents(&printed.assert_complains(0, "has no pods until policy geth acts").stdout);
+    let objects = documents(&printed.assert_prints(0, "kind: Service").stdout);
     assert_eq!(json!(objects), discover(&nodes, "--proxy -o json").await.parse_json()["items"]);
     let ports: Vec<_> = objects[0]["spec"]["ports"].as_array().unwrap().iter().map(|port| &port["port"]).collect();
     assert_eq!(ports, [8545, 8546]);

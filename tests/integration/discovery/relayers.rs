@@ -144,7 +144,8 @@ fn manifests_show_the_upstream_and_the_standby() {
     for config in [config.to_owned(), format!("\u{feff}{}", config.replace('\n', "\r\n"))] {
         let fleet = [
             format!("{}\n---\n", json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "hermes"}, "data": {"config.toml": config}})),
-            describe_workload("StatefulSet", "hub", 2, "{app: hub, role: fullnode}", node),
+            describe_workload("StatefulSet", "hub", 2, "{app: hub, role: fullnode}", node)
+                .replace("{labels: {app: hub,", "{labels: {mainstay.dev/serving: 'true', app: hub,"),
             describe_workload("Deployment", "hermes", 1, "{app: hermes}", hermes),
         ]
         .concat();

@@ -267,7 +267,7 @@ fn a_dry_run_step_gets_the_time_of_a_real_one() {
 }
 
 #[test]
-fn manual_requests_bypass_only_the_mode() {
+fn manual_requests_bypass_the_mode_and_the_cooldown_of_a_preset() {
     facts().mode(Mode::Observe).is_held_by(Guard::Mode);
     for mode in [Mode::Observe, Mode::DryRun] {
         let asked = facts().mode(mode).by_hand();
@@ -280,7 +280,7 @@ fn manual_requests_bypass_only_the_mode() {
             .clone()
             .with(|given| given.live.stop = Stop::Stopped("audit".into()))
             .is_held_by(Guard::EmergencyStop);
-        asked.restarted(1, MINUTE).is_held_by(Guard::Cooldown);
+        asked.restarted(1, MINUTE).is_restarted();
     }
 }
 

@@ -72,15 +72,6 @@ impl Page {
                 own(|restart| restart.attempts.is_some()),
                 "a third restart does not help where two did not",
             );
-            if !policy.written.attempts {
-                let longest = duration(PAUSES_OF_DEAD_PROCESS.1);
-                let again =
-                    format!("  but always if it has worked and hangs again, after a pause of at most {longest}");
-                self.line(
-                    if policy.written.cooldown { "  but always if it has worked and hangs again" } else { &again },
-                    false,
-                );
-            }
             let unless = if policy.written.cooldown || policy.written.attempts {
                 String::new()
             } else {
@@ -92,8 +83,13 @@ impl Page {
                 own(|restart| restart.cooldown.is_some()),
                 "enough time to see whether the restart helped",
             );
+            let relapse = match (policy.written.attempts, policy.written.cooldown) {
+                (true, _) => String::new(),
+                (false, true) => "; a new hang always gets a restart".into(),
+                (false, false) => format!("; a new hang gets a restart within {}", duration(PAUSES_OF_DEAD_PROCESS.1)),
+            };
             let grows = format!(
-                "  each cooldown {} times the one before, at most {}",
+                "  each cooldown {} times the one before, at most {}{relapse}",
                 step.backoff_factor,
                 duration(step.backoff_max)
             );

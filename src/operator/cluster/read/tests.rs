@@ -49,7 +49,7 @@ fn gone() -> Answer {
 }
 
 async fn read(answers: [Answer; 4]) -> Result<Live, Failed> {
-    let (client, _) = Fake::answering(answers);
+    let (client, _) = Fake::answering(answers.into_iter().chain([gone()]));
     read_live(&client, "cosmos", "val-0", &stop(), NOW, Also::default(), &|_| false).await
 }
 
@@ -61,7 +61,7 @@ async fn with_set(set: Value) -> WorkloadFacts {
 #[tokio::test]
 async fn emergency_stop_is_read_last() {
     let answers = [pod(), settled(), node(false, "True"), map(&json!({}))].map(|body| Answer::json(200, body));
-    let (client, fake) = Fake::answering(answers);
+    let (client, fake) = Fake::answering(answers.into_iter().chain([gone()]));
     let live = read_live(&client, "cosmos", "val-0", &stop(), NOW, Also::default(), &|pod| pod.name == "val-0")
         .await
         .unwrap();
@@ -96,6 +96,7 @@ async fn emergency_stop_is_read_last() {
             "/apis/apps/v1/namespaces/cosmos/statefulsets/val",
             "/api/v1/nodes/worker-1",
             "/api/v1/namespaces/mainstay/configmaps/mainstay-stop",
+            "/apis/coordination.k8s.io/v1/namespaces/mainstay/leases/mainstay",
         ],
         "and none with a resourceVersion, which could be answered from a cache"
     );
@@ -103,10 +104,10 @@ async fn emergency_stop_is_read_last() {
 
 #[tokio::test]
 async fn only_the_stop_is_read_for_a_deleted_pod() {
-    let (client, fake) = Fake::answering([gone(), Answer::json(200, map(&json!({})))]);
+    let (client, fake) = Fake::answering([gone(), Answer::json(200, map(&json!({}))), gone()]);
     let live = read_live(&client, "cosmos", "val-0", &stop(), NOW, Also::default(), &|_| false).await.unwrap();
     assert_eq!((live.pod, live.stop), (PodFacts::Gone, Stop::Go));
-    assert_eq!(fake.requests().len(), 2);
+    assert_eq!(fake.requests().len(), 3);
 }
 
 #[tokio::test]
@@ -203,10 +204,10 @@ async fn cron_job_is_read_if_requested() {
     let cron_job = json!({"apiVersion": "batch/v1", "kind": "CronJob", "spec": {"suspend": true},
         "metadata": {"name": "resync", "uid": "c1", "generation": 1}});
     let jobs = json!({"apiVersion": "batch/v1", "kind": "JobList", "metadata": {}, "items": []});
-    let answers = [pod(), settled(), node(false, "True"), map(&json!({})), cron_job, jobs];
+    let answers = [pod(), cron_job, settled(), node(false, "True"), map(&json!({})), map(&json!({})), jobs];
     let (client, fake) = Fake::answering(answers.map(|body| Answer::json(200, body)));
     let also = Also { cron_job: Some(("resync", "")), ..Also::default() };
     let live = read_live(&client, "cosmos", "val-0", &stop(), NOW, also, &|_| false).await.unwrap();
     assert_eq!(live.cron_job, CronJobFacts::Ready("c1/1".into()));
-    assert_eq!(fake.requests()[4].uri.path(), "/apis/batch/v1/namespaces/cosmos/cronjobs/resync");
+    assert_eq!(fake.requests()[1].uri.path(), "/apis/batch/v1/namespaces/cosmos/cronjobs/resync");
 }
