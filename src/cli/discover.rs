@@ -58,7 +58,7 @@ pub struct Args {
     /// Print your Services instead, changed so that failing pods leave them, for `kubectl replace`. It waits up to a minute until Mainstay has labelled their pods
     #[arg(long, conflicts_with_all = ["files", "filename", "reference", "include_existing", "direct"])]
     services: bool,
-    /// Print that change as a Kustomize component to commit, which no later apply undoes. Without an admission policy it also labels the pod templates, which restarts their pods
+    /// Print that change as a Kustomize component to commit, which no later apply undoes. It reads the cluster. Without an admission policy it also labels the pod templates, which restarts their pods
     #[arg(long, conflicts_with_all = ["files", "filename", "reference", "include_existing", "direct", "services", "proxy"])]
     patches: bool,
     /// Print a proxy for each workload that is re-routed instead. It repeats failed reads, and closes connections to a pod that has left

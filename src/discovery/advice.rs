@@ -34,11 +34,15 @@ pub(crate) struct Advice {
 
 pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     let Situation { component, protection, .. } = situation;
+    let dependence = situation.inventory.describe_dependence(component.workload);
     if let Some(policy) = situation.policy {
         let (name, namespace) = (text(&policy["metadata"]["name"]), &component.workload.namespace);
         return Advice {
             can: "has a policy",
-            changes: vec![format!("see `mainstay explain nhp/{name} -n {namespace}`")],
+            changes: dependence
+                .into_iter()
+                .chain([format!("see `mainstay explain nhp/{name} -n {namespace}`")])
+                .collect(),
         };
     }
     let (to_polls, kept) = (situation.find_obstacle_to_polls(), component.list_ephemeral_data().kept);
@@ -75,6 +79,7 @@ pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
     changes.extend(grace.filter(|needed| given < *needed).map(|needed| {
         format!("give its pods terminationGracePeriodSeconds: {needed}, or a restart may damage its data")
     }));
+    changes.extend(dependence);
     Advice { can, changes }
 }
 

@@ -2,7 +2,7 @@
 //! empty it while Mainstay is down.
 
 use mainstay_core::pod::label_admission::{BINDING, gives_label, write_binding, write_policy};
-use mainstay_resources::IN_ROTATION;
+use mainstay_resources::{IN_ROTATION, SERVING};
 use serde_json::Value;
 
 use super::{Inventory, Workload, yaml::Resource};
@@ -28,6 +28,14 @@ impl Inventory {
     /// The same, once the output of `discover` is applied.
     pub(crate) fn will_give_label(&self, workload: &Workload, label: &str) -> bool {
         self.admission_version.is_some() || self.gives_label(workload, label)
+    }
+
+    /// What to change if a Service selects a label that new pods would get from Mainstay alone.
+    pub(crate) fn describe_dependence(&self, workload: &Workload) -> Option<String> {
+        let depends =
+            |label: &&str| workload.is_selected_by(self, label) && !self.will_give_label(workload, label);
+        let label = [IN_ROTATION, SERVING].into_iter().find(depends)?;
+        Some(format!("a rollout empties its Service while Mainstay is down: {}", advise_label(workload, label)))
     }
 
     /// Adds the binding that a workload lacks, and before the first one its admission policy.

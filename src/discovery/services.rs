@@ -38,9 +38,9 @@ pub struct ServiceChanges {
 }
 
 impl Component<'_> {
-    /// Whether it has clients, and another pod for them.
+    /// Whether it has clients, and another pod for them. A workload that selects the label would disown a pod that leaves.
     pub fn can_be_rerouted(&self) -> bool {
-        self.serves_rpc() && self.workload.replicas > 1
+        self.serves_rpc() && self.workload.replicas > 1 && !self.workload.selected_by.contains_key(IN_ROTATION)
     }
 }
 

@@ -27,6 +27,8 @@ pub(super) struct Answers {
     pub timed_out_at: Option<Mono>,
     /// Since when every poll has got a connection, and not even an error for an answer.
     pub hung_since: Option<Mono>,
+    /// The longest silence that its present process has ended by itself (milliseconds).
+    longest_silence: u64,
 }
 
 /// The answers of all targets of a policy, since its ports last changed.
@@ -61,6 +63,15 @@ enum Silence {
 }
 
 impl Answers {
+    /// Whether it has answered for a while, and now hangs or refuses connections for much longer than it ever did and came back.
+    pub fn have_ended(&self, now: Mono) -> bool {
+        let has_lasted = |(first, last): (Mono, Mono)| {
+            last.since(first) >= PAUSE && now.since(last) >= PAUSE.max(2 * self.longest_silence)
+        };
+        self.silence.is_some_and(|silence| silence != Silence::Dropped)
+            && self.first.zip(self.last).is_some_and(has_lasted)
+    }
+
     /// `is_new`: the pod was created while its policy was observed.
     pub const fn new(is_new: bool) -> Self {
         Self {
@@ -72,6 +83,7 @@ impl Answers {
             silence: None,
             timed_out_at: None,
             hung_since: None,
+            longest_silence: 0,
         }
     }
 
@@ -112,7 +124,8 @@ impl Answers {
         }
         match reachable {
             Ok(_) if has_answered => {
-                self.last = Some(poll.observed_at);
+                let silence = self.last.filter(|_| before.is_some()).map_or(0, |at| poll.observed_at.since(at));
+                (self.last, self.longest_silence) = (Some(poll.observed_at), self.longest_silence.max(silence));
                 self.first = self.first.or(self.last);
                 *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true, ..*of_policy };
                 None

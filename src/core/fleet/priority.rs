@@ -15,7 +15,7 @@ use crate::{
     remediation::LANDS_WITHIN,
     signal::{Mono, Now, Signal},
     snapshot::Blocked,
-    snapshot::{Pace, PolicySnapshot, TargetSnapshot},
+    snapshot::{Pace, PolicySnapshot, TargetSnapshot, Trial},
 };
 
 impl Fleet {
@@ -57,7 +57,7 @@ impl Fleet {
         }
     }
 
-    /// Whether a target that loses work goes ahead of a step of another policy, however far that has come.
+    /// Whether a target that loses work goes ahead of another step, however far that has come.
     fn passes(
         &self,
         entry: &PolicyEntry,
@@ -71,7 +71,11 @@ impl Fleet {
             && Step::of(&step.spec.action).disrupts()
             && target.facts.dependency.is_none();
         let other = is_in_the_way.then(|| self.find_policy_of(step)).flatten();
-        let Some(other) = other.filter(|other| other.policy.id != policy.id) else { return false };
+        let Some(other) = other else { return false };
+        if other.policy.id == policy.id {
+            let is_of_sibling = step.spec.action.restart.is_some() && step.spec.target.slot != target.facts.slot;
+            return is_of_sibling && target.facts.past.is_dead && target.facts.past.trial == Trial::Unrelated;
+        }
         let signer = other.signatures.group.as_ref().and_then(|group| group.signer.as_ref());
         let is_of_standby = step.spec.action.restart.is_some()
             && signer.is_some_and(|signer| *signer != step.spec.target.uid)

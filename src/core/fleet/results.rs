@@ -64,7 +64,7 @@ impl PolicySnapshot {
             let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
             let restarted_at = last.map(|(at, _)| mono_of(*at, now));
             target.facts.past = describe_past(&self.policy, target, periods, restarted_at, is_standby);
-            if known.is_some_and(|known| known.has_worked_and_hangs(&self.policy, now.mono))
+            if known.is_some_and(|known| known.has_worked_and_died(entry, now.mono))
                 && target.facts.pace != Some(Pace::Signs)
             {
                 (target.facts.past.is_idle, target.facts.past.is_dead) = (true, true);

@@ -329,6 +329,11 @@ impl Signatures {
         last_signed_at > since.plus(READ_LATE_BY) && now.since(last_signed_at) < SIGNATURE_COUNTS_FOR
     }
 
+    /// `None` unless it has to sign, with a key that is known.
+    pub fn find_last_signature(&self, target: &TargetEntry) -> Option<Mono> {
+        self.duty_of(target).map(|key| key.last_signed_at)
+    }
+
     /// If it signed for as long as commits were read: a time after which it has.
     pub fn signed_to_the_last(&self, target: &TargetEntry) -> Option<Mono> {
         let key = self.duty_of(target).filter(|key| key.count_own_misses().0 <= 1)?;

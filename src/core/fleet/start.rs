@@ -63,15 +63,15 @@ impl TargetEntry {
         }
     }
 
-    /// Whether its present process has worked for a while, and has not answered since for more than a pause. One that keeps hanging
-    /// counts as unreliable, and so is never seen to be healthy.
-    pub(super) fn has_worked_and_hangs(&self, policy: &Policy, now: Mono) -> bool {
-        let (answers, health) = (&self.answers, self.state.health());
-        let has_worked = answers.first.zip(answers.last).is_some_and(|(first, last)| last.since(first) >= PAUSE)
-            && (!has_head(policy, self) || self.run.has_imported());
-        has_worked
-            && answers.hung_since.is_some_and(|since| now.since(since) >= PAUSE)
-            && health.firing().any(|finding| finding.signal == Some(Signal::Reachable))
+    /// Whether its present process has worked, and is dead now. One that keeps dying counts as unreliable, and so is never seen to be
+    /// healthy.
+    pub(super) fn has_worked_and_died(&self, entry: &PolicyEntry, now: Mono) -> bool {
+        let signed_at = entry.signatures.find_last_signature(self);
+        let stops_the_work = |signal| matches!(signal, Some(Signal::Reachable | Signal::LastSignedAge));
+        self.answers.have_ended(now)
+            && (!has_head(&entry.policy, self) || self.run.has_imported())
+            && signed_at.is_none_or(|at| Some(at) > self.answers.first)
+            && self.state.health().firing().any(|finding| stops_the_work(finding.signal))
     }
 
     /// Whether it has been level with a chain whose next block may take hours.

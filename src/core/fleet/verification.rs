@@ -25,7 +25,7 @@ impl Fleet {
     pub fn find_relapsed_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Option<String> {
         let entry = self.policies.get(key)?;
         let target = entry.targets.values().find(|target| fits(&target.pod))?;
-        let has_relapsed = target.has_worked_and_hangs(&entry.policy, now) && !self.still_signs(entry, target, target, now);
+        let has_relapsed = target.has_worked_and_died(entry, now) && !self.still_signs(entry, target, target, now);
         has_relapsed.then(|| target.pod.name.clone())
     }
 

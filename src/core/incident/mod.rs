@@ -23,6 +23,7 @@ use replica::State;
 use crate::{
     cause::{Cause, Diagnosis, Effect, EffectKind},
     health::{Finding, HealthState},
+    pod::Place,
     policy::{Policy, Trigger},
     signal::{Mono, Now},
     snapshot::{PodFacts, PolicySnapshot, TargetSnapshot},
@@ -173,7 +174,9 @@ impl Outages {
     /// Notes which replicas work, and gives each target that does not its [`OutageFacts`].
     pub fn observe(&mut self, snapshot: &mut PolicySnapshot, seen: &Observations, now: Now) {
         let policy = &*std::sync::Arc::clone(&snapshot.policy);
-        let working = snapshot.targets.iter().filter(|target| works(policy, target)).count();
+        // No pod returns to its Services while the API server cannot be written.
+        let serves = |target: &&TargetSnapshot| works(policy, target) && target.live.pod.place() != Place::Out;
+        let working = snapshot.targets.iter().filter(serves).count();
         self.working = working;
         self.has_worked |= working > 0;
         let has_moved = |replica: &String| {

@@ -30,7 +30,13 @@ impl Order {
     pub(super) fn is_settled_by(&self, observation: &Observation) -> bool {
         match (observation, self.step.spec().verification) {
             (Observation::Healthy { lasted, .. }, Verification::Work { .. }) => *lasted >= self.clear,
-            (Observation::Healthy { .. } | Observation::Answers(_) | Observation::Failed(_) | Observation::Relapsed(_), _) => true,
+            (
+                Observation::Healthy { .. }
+                | Observation::Answers(_)
+                | Observation::Failed(_)
+                | Observation::Relapsed(_),
+                _,
+            ) => true,
             (Observation::NotYet(_) | Observation::Unknown(_), _) => false,
         }
     }

@@ -362,7 +362,9 @@ fn confirmed(
         Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
             end(Phase::Succeeded, success, message(&pod), true)
         }
-        Observation::Failed(why) | Observation::Relapsed(why) => end(Phase::Failed, RemediationReason::NotConfirmed, why, true),
+        Observation::Failed(why) | Observation::Relapsed(why) => {
+            end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
+        }
         Observation::NotYet(why) | Observation::Unknown(why) if over => {
             end(Phase::Failed, RemediationReason::NotConfirmed, why, true)
         }
@@ -378,7 +380,9 @@ fn handed_over(deadline: i64, observation: Observation, over: bool) -> (State, E
         Observation::Healthy { pod, .. } | Observation::Answers(pod) => {
             end(Phase::Succeeded, RemediationReason::HandedOver, format!("{pod} is the active signer"), true)
         }
-        Observation::Failed(why) | Observation::Relapsed(why) => end(Phase::Failed, RemediationReason::OrderRefused, why, true),
+        Observation::Failed(why) | Observation::Relapsed(why) => {
+            end(Phase::Failed, RemediationReason::OrderRefused, why, true)
+        }
         Observation::NotYet(why) if over => end(Phase::Failed, RemediationReason::NotInTime, why, true),
         Observation::Unknown(why) if over => end(Phase::Failed, RemediationReason::Unverified, why, true),
         Observation::NotYet(_) | Observation::Unknown(_) => {

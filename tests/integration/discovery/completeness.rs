@@ -42,6 +42,9 @@ fn describe_beacon_node(engine: &str) -> Value {
 fn full_nodes_get_the_label_and_a_service_and_keep_their_grace() {
     let mut geth = describe_geth();
     assert!(guess(&join(&[geth.clone()])).to_list()["items"][2].is_null(), "only Mainstay would give the label");
+    let service = json!({"apiVersion": "v1", "kind": "Service", "metadata": geth["metadata"],
+        "spec": {"selector": {"app": "geth", LABEL: "true"}}});
+    assert!(guess(&join(&[geth.clone(), service])).format_yaml().contains("a rollout empties its Service"));
     geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
     let proposal = guess(&join(&[geth]));
     let items = &proposal.to_list()["items"];

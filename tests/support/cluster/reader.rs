@@ -23,8 +23,14 @@ use tokio::{runtime::Runtime, sync::OnceCell};
 type Result<T> = std::result::Result<T, Box<dyn Error + Send + Sync>>;
 
 /// The API groups in which resources are looked up, in this order.
-const GROUPS: [&str; 6] =
-    ["/apis/mainstay.dev/v1alpha1", "/api/v1", "/apis/apps/v1", "/apis/batch/v1", "/apis/coordination.k8s.io/v1", "/apis/discovery.k8s.io/v1"];
+const GROUPS: [&str; 6] = [
+    "/apis/mainstay.dev/v1alpha1",
+    "/api/v1",
+    "/apis/apps/v1",
+    "/apis/batch/v1",
+    "/apis/coordination.k8s.io/v1",
+    "/apis/discovery.k8s.io/v1",
+];
 
 /// Takes the arguments of `kubectl get`: `[-n NAMESPACE] RESOURCE [NAME | -l SELECTOR]`.
 pub fn get(kubeconfig: &Path, args: &[&str]) -> Result<Value> {

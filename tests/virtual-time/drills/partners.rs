@@ -306,14 +306,10 @@ fn hung_validator_is_restarted_although_its_sentries_flap() {
 #[test]
 fn relayer_is_left_alone_for_a_node_whose_policy_only_observes() {
     let fleet = with_upstream("").replace("policy: {remediation", "policy: {mode: Observe, remediation");
-    let report =
-        super::run(&format!("{fleet}, events: [{{fault: stalled}}], expect: alert, causes: [Upstream], for: 12m"));
-    // The node itself is not paged in that mode.
-    assert!(
-        report.broken_promises.iter().all(|broken| broken.how.starts_with("nodes-0 has not worked")),
-        "{report:#?}"
-    );
-    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
+    let report = run_keeping_the_promises(&format!(
+        "{fleet}, events: [{{fault: stalled}}], expect: alert, causes: [Upstream, Stalled], for: 12m"
+    ));
+    assert_eq!((report.restarts, report.pages.is_empty()), (0, false), "{report:#?}");
 }
 
 #[test]

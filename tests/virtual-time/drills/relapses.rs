@@ -73,6 +73,45 @@ fn process_that_has_worked_and_hangs_again_is_restarted_every_time_with_growing_
 }
 
 #[test]
+fn validator_that_hangs_again_without_having_signed_is_restarted_once() {
+    let events = format!("{{{HANGS}, returnsAfter: 100s}}, {{fault: missesDuties}}");
+    let report = run(&describe(VALIDATOR, &events, "30m"));
+    assert_eq!((report.restarts, report.pages.len()), (1, 1), "{report:#?}");
+}
+
+#[test]
+fn port_that_closes_soon_after_two_hangs_is_restarted() {
+    let events = format!("{}, {{fault: closed, at: 6m, endedBy: [restart]}}", hang_at(&[0, 3]));
+    let outages = list_outages(&run(&describe(VALIDATOR, &events, "15m")));
+    assert!(outages.len() == 3 && outages.iter().all(|outage| *outage <= 240), "{outages:?}");
+}
+
+#[test]
+fn pods_that_die_later_do_not_wait_for_the_restart_of_a_sibling_that_nothing_helps() {
+    let events = format!("{{fault: hung, targets: [pod-0]}}, {{{HANGS}, targets: [pod-1, pod-2], at: 6m}}");
+    let report = run(&describe("pods: 3", &events, "15m"));
+    assert!(times_of(&report, "Mainstay restarts")[1] <= 360 + 200, "{report:#?}");
+}
+
+#[test]
+fn validator_whose_new_pod_cannot_start_is_paged_within_two_minutes_of_the_restart() {
+    for fault in ["{crashLoop: {exitCode: 1}}", "pending"] {
+        let report =
+            run(&describe(VALIDATOR, &format!("{{{HANGS}}}, {{fault: {fault}, afterRestart: true}}"), "15m"));
+        let restarted_at = times_of(&report, "Mainstay restarts")[0];
+        assert!(report.pages.len() == 1 && times_of(&report, "page")[0] <= restarted_at + 150, "{report:#?}");
+    }
+}
+
+#[test]
+fn service_whose_only_working_pod_cannot_return_is_paged() {
+    let events = "{fault: hung, targets: [pod-0], lasts: 30s}, {fault: apiDown, at: 25s, lasts: 12m},
+        {fault: hung, targets: [pod-1], at: 3m}";
+    let report = run(&describe("pods: 2", events, "12m"));
+    assert!(report.pages.len() == 1 && times_of(&report, "page")[0] <= 180 + 120, "{report:#?}");
+}
+
+#[test]
 fn ceiling_ends_a_loop_of_restarts_that_help_unless_the_process_is_dead() {
     let report = run(&describe(VALIDATOR, "{fault: stalled, endedBy: [restart], returnsAfter: 8m}", "270m"));
     assert_eq!((report.restarts, report.pages.len()), (24, 1), "{:#?}", report.pages);

@@ -43,8 +43,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
         (Guard::WarmUp, |facts| {
             let has_started =
                 matches!(facts.target.start, Start::Done | Start::JustOpened(_)) && !facts.policy.written.warm_up;
-            start::containers_warm_up(facts)
-                .filter(|_| !((only_reconnects(facts) || facts.target.has_short_wait) && has_started))
+            let is_warm = only_reconnects(facts) || facts.target.has_short_wait || facts.target.past.is_dead;
+            start::containers_warm_up(facts).filter(|_| !(is_warm && has_started))
         }),
     ],
     limits: |escalation| {

@@ -86,7 +86,9 @@ impl Page {
             let relapse = match (policy.written.attempts, policy.written.cooldown) {
                 (true, _) => String::new(),
                 (false, true) => "; a new hang always gets a restart".into(),
-                (false, false) => format!("; a new hang gets a restart within {}", duration(PAUSES_OF_DEAD_PROCESS.1)),
+                (false, false) => {
+                    format!("; a new hang gets a restart within {}", duration(PAUSES_OF_DEAD_PROCESS.1))
+                }
             };
             let grows = format!(
                 "  each cooldown {} times the one before, at most {}{relapse}",

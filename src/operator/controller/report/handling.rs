@@ -97,7 +97,14 @@ pub(super) fn list_handling<'a>(
                 .targets
                 .iter()
                 .find(|target| target.facts.slot == entry.spec.target.slot && target.pod.has_started_since(entry));
+            let cannot_start = snapshot.targets.iter().any(|TargetSnapshot { facts, pod, .. }| {
+                let is_new = pod.has_started_since(entry) || pod.uid != entry.spec.target.uid;
+                facts.slot == entry.spec.target.slot
+                    && is_new
+                    && (pod.node.is_none() || pod.waiting_reason == "CrashLoopBackOff")
+            });
             let patience = match new_pod {
+                _ if cannot_start => incident::patience(snapshot.policy.role),
                 Some(target) if target.facts.pace == Some(Pace::InStepWithoutSigning) => {
                     incident::patience(snapshot.policy.role)
                 }

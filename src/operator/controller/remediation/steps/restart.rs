@@ -1,8 +1,8 @@
 //! Removes the pod, or restarts only its container if its removal would cost data or risk a key.
 
 use mainstay_core::{
-    pod::PodView,
     plan::steps::acted_at,
+    pod::PodView,
     policy::SourceKind,
     remediation::{Observation, Outcome},
     signal::Signal,
