@@ -184,9 +184,9 @@ failover:
   # Whether Mainstay accepts the taint node.kubernetes.io/out-of-service, set by anyone who may taint nodes, as proof that
   # the machine of a launcher is off (docs/failover/launcher.md).
   nodeOff: false
-  # Whether an uninstall fails, before it changes anything, while a group may sign (docs/install.md). Without Mainstay, a group
+  # Whether an uninstall goes ahead while a group may sign (docs/install.md). Without Mainstay, a group
   # stops signing when the pod of its active signer is replaced.
-  refuseUninstall: true
+  allowUninstall: false
   # The name of this cluster in groups with members at several sites (docs/failover/regions.md).
   site: ""
   # With a site: the Secret whose entry `kubeconfig` leads to the arbiter.

@@ -213,9 +213,7 @@ fn find_image(installed: &[Value]) -> Result<String, String> {
         .filter(|_| images.len() == 1)
         .ok_or("found no single image of an installed Mainstay: name that of the signer with --image")?;
     if !operators.into_iter().any(|container| items(&container["args"]).contains(&json!("--failover"))) {
-        warn(
-            "Mainstay serves no failover groups: upgrade its chart with --set failover.enabled=true,failover.refuseUninstall=true",
-        );
+        warn("Mainstay serves no failover groups: upgrade its chart with --set failover.enabled=true");
     }
     Ok((*image).to_owned())
 }

@@ -39,7 +39,7 @@ pub struct Args {
     /// The shards of this installation besides the default one, separated by commas
     #[arg(long, value_delimiter = ',')]
     shards: Vec<String>,
-    /// Change nothing, and fail, while a failover group may sign: failover.refuseUninstall
+    /// Change nothing, and fail, while a failover group may sign. The chart sets it unless failover.allowUninstall is set
     #[arg(long, env = "MAINSTAY_REFUSE_UNINSTALL")]
     refuse_while_signing: bool,
     /// Go on although a failover group signs, or although new pods need Mainstay to get traffic

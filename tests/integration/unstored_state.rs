@@ -94,10 +94,13 @@ const STATES: &[State] = &[
         name: "Answers",
         stored: "last saw_start closed_at",
         derived: "first is_resumed timed_out_at",
-        lost: &[(
-            "silence hung_since",
-            "they name the cause, which the stored outage has; the history has the lost time",
-        )],
+        lost: &[
+            (
+                "silence hung_since",
+                "they name the cause, which the stored outage has; the history has the lost time",
+            ),
+            ("longest_silence", "without it, a process that pauses again gets at most one restart more"),
+        ],
         ..NONE
     },
     State {

@@ -124,7 +124,7 @@ env:
 - name: MAINSTAY_UNBOUNDED
   value: {{ quote . }}
 {{- end }}
-{{- if and .Values.failover.enabled .Values.failover.refuseUninstall }}
+{{- if and .Values.failover.enabled (not .Values.failover.allowUninstall) }}
 # Also in the operator's pods, where `mainstay retire` is run without Helm.
 - name: MAINSTAY_REFUSE_UNINSTALL
   value: "true"

@@ -38,7 +38,7 @@ fn hang_validator(scenario: &Scenario, pod: &str, key: &str) -> Duration {
 #[test]
 #[ignore = "needs `make acceptance`"]
 fn validator_group_and_hermes_that_hang_together_three_times_work_again_almost_as_soon_as_alone() {
-    let (mut fleet, sync) = Fleet::start("bad-hour", Setup::WithoutStandby);
+    let (mut fleet, sync) = Fleet::start_cold("bad-hour", Setup::WithoutStandby);
     join(&mut fleet.scenario, HUB, 2, 0);
     let (first_block, plain_key) = (HUB.head(), read_key(&fleet.scenario, "val-0"));
     let (members, group_key) = start_group(fleet.scenario.clone(), Kind::Cometbft);
@@ -63,20 +63,19 @@ fn validator_group_and_hermes_that_hang_together_three_times_work_again_almost_a
         fleet.transfers.wait_for_arrivals(1);
         hung_at.elapsed()
     };
-    let (plain, hermes) = (hang_plain(), {
-        scenario.wait_for_success("val-0", "restart");
-        hang_hermes()
-    });
-    scenario.wait_for_warm_up("member-a-0", 5);
-    let alone = [hang_signer(), plain, hermes];
-    println!("alone: the group, the validator and Hermes work again after {alone:.0?}");
+    // A new process needs a moment to show that it works.
+    HUB.wait_for_blocks(30);
+    let began = Instant::now();
+    let signer = hang_signer();
     scenario.wait_for_success("member-a-0", "restart");
-    scenario.wait_until_healthy("members", 2);
+    let plain = hang_plain();
+    scenario.wait_for_success("val-0", "restart");
+    let alone = [signer, plain, hang_hermes()];
+    println!("alone: the group, the validator and Hermes work again after {alone:.0?}");
 
-    let first_at = Instant::now();
-    for round in 0..3 {
-        sleep((first_at + round * ROUNDS_APART).saturating_duration_since(Instant::now()));
-        let loses_mainstay = round == 2;
+    for round in 1..=3 {
+        sleep((began + round * ROUNDS_APART).saturating_duration_since(Instant::now()));
+        let loses_mainstay = round == 3;
         let together = scope(|scope| {
             let signer = scope.spawn(hang_signer);
             sleep(FAULTS_APART / 4);

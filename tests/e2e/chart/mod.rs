@@ -22,12 +22,13 @@ const CHART: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/charts/mainstay");
 const CRDS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/crds");
 
 /// Resources outside of namespaces.
-const CLUSTER_SCOPED: [&str; 7] = [
+const CLUSTER_SCOPED: [&str; 8] = [
     "networks",
     "networkledgers",
     "signingidentities",
     "nodes",
     "customresourcedefinitions",
+    "mutatingadmissionpolicybindings",
     "validatingadmissionpolicies",
     "validatingadmissionpolicybindings",
 ];
@@ -216,7 +217,7 @@ fn uninstall_is_refused_by_default_where_groups_may_sign() {
         variables.contains(&json!({"name": "MAINSTAY_REFUSE_UNINSTALL", "value": "true"}))
     };
     assert!(refuses(json!({"enabled": true})));
-    assert!(!refuses(json!({"enabled": false})) && !refuses(json!({"enabled": true, "refuseUninstall": false})));
+    assert!(!refuses(json!({"enabled": false})) && !refuses(json!({"enabled": true, "allowUninstall": true})));
 }
 
 #[test]

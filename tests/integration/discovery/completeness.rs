@@ -46,6 +46,9 @@ fn full_nodes_get_the_label_and_a_service_and_keep_their_grace() {
         "spec": {"selector": {"app": "geth", LABEL: "true"}}});
     assert!(guess(&join(&[geth.clone(), service])).format_yaml().contains("a rollout empties its Service"));
     geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
+    let mut disowning = geth.clone();
+    disowning["spec"]["selector"]["matchLabels"][LABEL] = json!("true");
+    assert!(!guess(&join(&[disowning])).format_yaml().contains("reroute"));
     let proposal = guess(&join(&[geth]));
     let items = &proposal.to_list()["items"];
     assert_eq!(items[1]["spec"]["remediation"], json!({"reroute": {}, "restart": {}, "page": {}}));

@@ -62,12 +62,12 @@ fn process_that_has_worked_and_hangs_again_is_restarted_every_time_with_growing_
     {
         let event = format!("{{{HANGS}, returnsAfter: {returns_after}}}");
         let report = run(&describe(&format!("role: {role}"), &event, "60m"));
-        let mut restarts = times_of(&report, "Mainstay restarts");
-        restarts.push(3_600);
+        let restarts = times_of(&report, "Mainstay restarts");
+        assert!(restarts.last() >= times_of(&report, "fault of").last(), "{role} {returns_after}: {report:#?}");
         let pauses: Vec<_> = restarts.windows(2).map(|pair| pair[1] - pair[0]).collect();
         let longest = if role == "FullNode" { 600 } else { 340 };
         assert!(pauses.iter().all(|pause| *pause <= longest), "{role} {returns_after}: {pauses:?} {report:#?}");
-        assert!(pauses[pauses.len() - 2] >= 300, "{role} {returns_after}: {pauses:?}");
+        assert!(pauses[pauses.len() - 1] >= 300, "{role} {returns_after}: {pauses:?}");
         assert_eq!(times_of(&report, "keeps returning").len(), 1, "{report:#?}");
     }
 }

@@ -57,8 +57,20 @@ impl Fleet {
     /// Protects it with the commands of README. Returns when Hermes has relayed one transfer and its `warmUp` is over. The
     /// manifests are applied by force every ten seconds.
     pub fn start(name: &str, setup: Setup) -> (Self, Repeated) {
+        let (fleet, sync) = Self::start_cold(name, setup);
+        let Self { scenario, sink, .. } = &fleet;
+        scenario.wait_for_warm_up(&fleet.relayer_pod(), 3);
+        assert_eq!((scenario.removals(), sink.received("page")), (Vec::new(), Vec::new()), "before the fault");
+        assert_eq!(scenario.journal("hermes"), Vec::<Value>::new(), "a relayer that works needs no step");
+        (fleet, sync)
+    }
+
+    /// The same without the wait for `warmUp`.
+    pub fn start_cold(name: &str, setup: Setup) -> (Self, Repeated) {
         let (scenario, sink) = start_empty(name);
-        let dir = state().join("chains").join(&scenario.namespace).join("hermes");
+        // Not among the homes of its namespace's nodes, whose folder is made in one step.
+        let dir = state().join("chains").join(format!("{}.hermes", scenario.namespace));
+        drop(fs::remove_dir_all(&dir));
         let mut upstreams = [SOURCE, DESTINATION].map(|chain| {
             chain.start_once();
             Upstream {
@@ -111,13 +123,9 @@ impl Fleet {
             configure(&dir, &upstreams, &channels, setup);
             fleet.scenario.kubectl(&["delete", "pod", &fleet.relayer_pod(), "--grace-period=1"]);
         }
-        let Self { scenario, sink, .. } = &fleet;
         if setup != Setup::OnlyLivenessProbe {
-            scenario.wait_until_healthy("hermes", 1);
+            fleet.scenario.wait_until_healthy("hermes", 1);
         }
-        scenario.wait_for_warm_up(&fleet.relayer_pod(), 3);
-        assert_eq!((scenario.removals(), sink.received("page")), (Vec::new(), Vec::new()), "before the fault");
-        assert_eq!(scenario.journal("hermes"), Vec::<Value>::new(), "a relayer that works needs no step");
         (fleet, sync)
     }
 
