@@ -5,7 +5,7 @@ use mainstay_core::pod::label_admission::{BINDING, gives_label, write_binding, w
 use mainstay_resources::{IN_ROTATION, SERVING};
 use serde_json::Value;
 
-use super::{Inventory, Workload, yaml::Resource};
+use super::{Inventory, Workload, examine::Component, yaml::Resource};
 
 impl Workload {
     pub(crate) fn has_label_in_template(&self) -> bool {
@@ -30,31 +30,42 @@ impl Inventory {
         self.admission_version.is_some() || self.gives_label(workload, label)
     }
 
-    /// What to change if a Service selects a label that new pods would get from Mainstay alone.
+    /// What to change if a Service selects a label that new pods would get from Mainstay alone, or the workload itself does.
     pub(crate) fn describe_dependence(&self, workload: &Workload) -> Option<String> {
+        if workload.selected_by.contains_key(IN_ROTATION) {
+            return Some(format!(
+                "take the label {IN_ROTATION} out of its selector: it would disown a pod that is re-routed"
+            ));
+        }
         let depends =
             |label: &&str| workload.is_selected_by(self, label) && !self.will_give_label(workload, label);
         let label = [IN_ROTATION, SERVING].into_iter().find(depends)?;
         Some(format!("a rollout empties its Service while Mainstay is down: {}", advise_label(workload, label)))
     }
 
-    /// Adds the binding that a workload lacks, and before the first one its admission policy.
-    pub(crate) fn add_binding(
+    /// Adds the bindings that a workload lacks, and before the first one of a label its admission policy.
+    pub(crate) fn add_bindings(
         &self,
         resources: &mut Vec<Resource>,
-        (workload, name): (&Workload, &str),
-        label: &str,
+        (component, name): (&Component<'_>, &str),
+        is_upstream: bool,
         selector: &Value,
     ) {
-        let Some(version) = self.admission_version.filter(|_| !self.gives_label(workload, label)) else { return };
-        let policy = write_policy(version, label);
-        if resources.iter().all(|resource| resource.object != policy) {
-            let about =
-                format!("Gives new pods the label {label}, so that their Services never depend on Mainstay.");
-            resources.push(Resource::of(about, policy));
+        let (workload, Some(version)) = (component.workload, self.admission_version) else { return };
+        let is_rerouted = component.can_be_rerouted() && !workload.has_readiness_gate();
+        for (label, is_wanted) in [(IN_ROTATION, is_rerouted), (SERVING, is_upstream)] {
+            if !(is_wanted || workload.is_selected_by(self, label)) || self.gives_label(workload, label) {
+                continue;
+            }
+            let policy = write_policy(version, label);
+            if resources.iter().all(|resource| resource.object != policy) {
+                let about =
+                    format!("Gives new pods the label {label}, so that their Services never depend on Mainstay.");
+                resources.push(Resource::of(about, policy));
+            }
+            let binding = write_binding(version, label, (&workload.namespace, name), &selector["matchLabels"]);
+            resources.push(Resource::of(String::new(), binding));
         }
-        let binding = write_binding(version, label, (&workload.namespace, name), &selector["matchLabels"]);
-        resources.push(Resource::of(String::new(), binding));
     }
 }
 

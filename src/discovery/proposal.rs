@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::client::Software;
-use mainstay_resources::{Duration, Family, IN_ROTATION, SERVING, policy::Role};
+use mainstay_resources::{Duration, Family, policy::Role};
 use serde_json::{Value, json};
 
 use super::{
@@ -129,13 +129,9 @@ pub fn propose(
             protection: &[],
             policy: watched[at],
         };
-        let is_rerouted = component.can_be_rerouted() && !workload.has_readiness_gate();
-        for (label, is_wanted) in [(IN_ROTATION, is_rerouted), (SERVING, upstreams.contains(&at))] {
-            if let Some(selector) =
-                selectors[at].as_ref().filter(|_| is_wanted || workload.is_selected_by(inventory, label))
-            {
-                inventory.add_binding(&mut proposal.resources, (workload, &names[at]), label, selector);
-            }
+        if let Some(selector) = &selectors[at] {
+            let is_upstream = upstreams.contains(&at);
+            inventory.add_bindings(&mut proposal.resources, (component, &names[at]), is_upstream, selector);
         }
         let Some(selector) = selectors[at].as_ref().filter(|_| watched[at].is_none()) else {
             proposal.rows.push(Row::of(component, &network.name, advise(&situation)));

@@ -22,9 +22,9 @@ fn name_policy(label: &str) -> String {
 
 /// It never refuses a pod, and applies only through a binding.
 pub fn write_policy(version: &str, label: &str) -> Value {
-    let path = label.replace('/', "~1");
+    let escaped = label.replace('/', "~1");
     // An apply configuration would fail for a pod that has a variable twice.
-    let patch = format!("[JSONPatch{{op: 'add', path: '/metadata/labels/{path}', value: 'true'}}]");
+    let patch = format!("[JSONPatch{{op: 'add', path: '/metadata/labels/{escaped}', value: 'true'}}]");
     json!({"apiVersion": format!("{GROUP}/{version}"), "kind": "MutatingAdmissionPolicy", "metadata": {"name": name_policy(label)},
         "spec": {"failurePolicy": "Ignore", "reinvocationPolicy": "Never",
             "matchConstraints": {"resourceRules": [{"apiGroups": [""], "apiVersions": ["v1"], "operations": ["CREATE"], "resources": ["pods"]}]},

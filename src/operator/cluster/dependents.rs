@@ -33,7 +33,9 @@ pub async fn list_label_bindings(client: &Client) -> kube::Result<Option<(&'stat
             unless_absent(client.request::<Value>(request.map_err(kube::Error::BuildRequest)?).await)?
         {
             let mut bindings: Vec<_> = items(&list["items"]).cloned().collect();
-            bindings.iter_mut().for_each(|binding| binding["kind"] = BINDING.into());
+            for binding in &mut bindings {
+                binding["kind"] = BINDING.into();
+            }
             return Ok(Some((version, bindings)));
         }
     }

@@ -72,7 +72,7 @@ pub(super) async fn get(client: &Client, replica: &PodView, path: &str) -> Resul
     let answer =
         client.get(&url, Deadline::within(ANSWER_WITHIN), MOST).await.map_err(|failure| failure.to_string())?;
     match answer.status {
-        200 => Ok(answer.body.to_vec()),
+        200 => Ok(answer.body),
         // Such as 404 from an earlier version without this endpoint.
         status => Err(format!("it answers with HTTP {status}")),
     }

@@ -36,7 +36,7 @@ pub fn wait_until_signing(key: &str, signs: bool) {
     });
 }
 
-/// One at a time: Mainstay blames the network if several validators stop together.
+/// One at a time, so that each scenario shows a single fault.
 pub fn stop_signing<T>(key: &str, fault: impl FnOnce() -> T) -> T {
     let _lock = HUB.lock();
     wait_until_signing(key, true);

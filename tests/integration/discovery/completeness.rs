@@ -48,10 +48,11 @@ fn full_nodes_get_the_label_and_a_service_and_keep_their_grace() {
     geth["spec"]["template"]["metadata"]["labels"][LABEL] = json!("true");
     let mut disowning = geth.clone();
     disowning["spec"]["selector"]["matchLabels"][LABEL] = json!("true");
-    assert!(!guess(&join(&[disowning])).format_yaml().contains("reroute"));
+    let printed = guess(&join(&[disowning])).format_yaml();
+    assert!(printed.contains("would disown a pod") && !printed.contains("kind: Service"), "{printed}");
     let proposal = guess(&join(&[geth]));
     let items = &proposal.to_list()["items"];
-    assert_eq!(items[1]["spec"]["remediation"], json!({"reroute": {}, "restart": {}, "page": {}}));
+    assert_eq!(items[1]["spec"]["remediation"], Value::Null, "the preset re-routes it");
     assert_eq!(items[2]["spec"]["selector"], json!({"app": "geth", LABEL: "true"}));
     assert!(proposal.format_table().contains("restart, re-route"));
 }

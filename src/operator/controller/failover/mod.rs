@@ -137,6 +137,12 @@ impl Controller {
             adoption_head::fill_in(ctx, &group, seen, &mut status.message).await;
         }
         status::show(&self, &group, seen.as_ref(), &memory, &status).await;
+        let pause = self.find_pause(&key, status);
+        Some(if group.has_sites() { pause.min(sites::READ_EVERY) } else { pause })
+    }
+
+    /// Until the next reconcile (milliseconds). Logs and counts a failure.
+    fn find_pause(&self, key: &Key, status: Result<Status, Failed>) -> u64 {
         let (pause, problem) = match status {
             Ok(Status { state, message }) => (state.pause(), state.is_invalid().then_some(message)),
             // Another writer was faster: its record is read at once.
@@ -150,9 +156,9 @@ impl Controller {
                 why,
                 "failed to reconcile a failover group"
             );
-            report::reconcile_error(&ctx.metrics, "failover", "read");
+            report::reconcile_error(&self.ctx.metrics, "failover", "read");
         }
-        Some(if group.has_sites() { pause.min(sites::READ_EVERY) } else { pause })
+        pause
     }
 
     /// Observes, decides and applies until there is nothing to do now. `seen` is what was observed last.

@@ -101,7 +101,8 @@ pub(super) fn list_handling<'a>(
                 let is_new = pod.has_started_since(entry) || pod.uid != entry.spec.target.uid;
                 facts.slot == entry.spec.target.slot
                     && is_new
-                    && (pod.node.is_none() || pod.waiting_reason == "CrashLoopBackOff")
+                    && ((pod.node.is_none() && now.mono.since(facts.first_seen) >= NEXT_STEP_WITHIN)
+                        || pod.waiting_reason == "CrashLoopBackOff")
             });
             let patience = match new_pod {
                 _ if cannot_start => incident::patience(snapshot.policy.role),
