@@ -70,6 +70,12 @@ impl PolicySnapshot {
                 (target.facts.past.is_idle, target.facts.past.is_dead) = (true, true);
             }
         }
+        // In an overload every pod works for a while, and then is silent.
+        if self.is_overloaded(now.mono) {
+            for target in &mut self.targets {
+                target.facts.past.is_dead = false;
+            }
+        }
         let replicas: BTreeMap<_, _> = self
             .targets
             .iter()

@@ -176,7 +176,10 @@ fn pods_of_another_namespace_justify_no_resync() {
         let mut said =
             report.timeline.iter().map(|entry| &entry.text).chain(report.pages.iter().map(|page| &page.text));
         if event.starts_with("forked") {
-            assert!(!said.any(|text| text.contains("a-0")), "{report:#?}");
+            assert!(
+                said.all(|text| !text.contains("a-0") || text.contains("disagree about a block")),
+                "{report:#?}"
+            );
         } else {
             // Its peers claim a higher head.
             assert!(

@@ -42,16 +42,21 @@ async fn one_replica_pages_a_hang_during_an_outage_and_ends_the_page_after_it() 
         scenario.operators.iter().for_each(|operator| operator.intercept(to_api_server(how)));
         if loses_leader {
             scenario.operators[0].kill();
+            let address = text(&scenario.pod("mainstay-0")["status"]["podIP"]).to_owned();
+            scenario.fleet.cluster.serve(&address, axum::Router::new());
         }
         sleep(12 * MINUTE).await;
         assert_eq!(list_page_states(&scenario), [""; 0], "the validators work");
 
         scenario.hang(VALIDATOR);
         sleep(150 * SECOND).await;
-        assert_eq!(list_page_states(&scenario), ["firing"], "{:#?}", scenario.pages());
+        assert_eq!(list_page_states(&scenario), ["firing"], "{how:?}, {loses_leader}: {:#?}", scenario.pages());
         assert!(text(&scenario.pages()[0]["text"]).contains("API server"), "{:#?}", scenario.pages());
 
         scenario.operators.iter().for_each(|operator| operator.intercept(|_| None));
+        if loses_leader {
+            scenario.delete("/api/v1/namespaces/mainstay-system/pods/mainstay-0").await;
+        }
         scenario.wait_until_restarted(VALIDATOR).await;
         scenario.wait_for_page("resolved").await;
         scenario.assert_alerts(1);

@@ -81,6 +81,7 @@ async fn group_fails_over_again_from_a_new_pod_also_with_the_policy_that_protect
 #[tokio::test(start_paused = true)]
 async fn page_about_a_written_limit_names_the_fit_standby_and_the_command() {
     let scenario = start(json!({"attempts": 1}), json!({})).await;
+    scenario.edit_policy("signer", &json!({"remediation": {"restart": {"attempts": 1}}})).await;
     fail_over(&scenario).await;
     switch_to(&scenario, "a").await;
     scenario.hang(FIRST);
