@@ -15,7 +15,7 @@ use crate::{
     remediation::LANDS_WITHIN,
     signal::{Mono, Now, Signal},
     snapshot::Blocked,
-    snapshot::{Pace, PolicySnapshot, TargetSnapshot, Trial},
+    snapshot::{Pace, PolicySnapshot, TargetSnapshot, Trial, time_to_have_helped},
 };
 
 impl Fleet {
@@ -74,7 +74,11 @@ impl Fleet {
         let Some(other) = other else { return false };
         if other.policy.id == policy.id {
             let is_of_sibling = step.spec.action.restart.is_some() && step.spec.target.slot != target.facts.slot;
-            return is_of_sibling && target.facts.past.is_dead && target.facts.past.trial == Trial::Unrelated;
+            // Under a load that no pod bears, each works for a moment after its restart.
+            let past = &target.facts.past;
+            let has_worked =
+                past.work_since_restart.is_none_or(|lasted| lasted >= time_to_have_helped(policy.role));
+            return is_of_sibling && has_worked && past.is_dead && past.trial == Trial::Unrelated;
         }
         let signer = other.signatures.group.as_ref().and_then(|group| group.signer.as_ref());
         let is_of_standby = step.spec.action.restart.is_some()

@@ -65,9 +65,11 @@ pub(super) async fn follow(ctx: Arc<Context>, api: PeerApi, wake: impl Fn(), sto
         }
         let was_on_duty = ctx.known.alerting.is_on_duty(now);
         let is_leaderless = !ctx.lead.is_led(now) && (was_on_duty || now.since(led_at) >= ELECTION);
+        // After an outage, the lease of a leader that is gone looks valid until it has run out again.
+        let may_be_elected = duty == Duty::Deputy && ctx.known.alerting.was_leaderless_lately(now);
         let next = if ctx.leads() {
             Duty::Leader
-        } else if is_leaderless && !does_another_alert(&ctx, was_on_duty).await {
+        } else if (is_leaderless || may_be_elected) && !does_another_alert(&ctx, was_on_duty).await {
             Duty::Deputy
         } else {
             Duty::Follower
