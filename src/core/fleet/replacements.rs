@@ -39,7 +39,8 @@ impl Fleet {
 fn follows_a_failure(target: &TargetEntry) -> bool {
     let history = &target.state.work.history;
     let since = history.pod_since;
-    let downtimes = history.list_downtimes(since.before(FAILED_WITHIN), |proof| proof >= Proof::Symptom, since);
+    let downtimes =
+        history.list_downtimes(since.before(FAILED_WITHIN), |span| span.proof >= Proof::Symptom, since);
     downtimes.iter().any(|(from, until)| until.since(*from) >= PAUSE)
 }
 

@@ -84,7 +84,7 @@ impl Fleet {
     pub fn find_interval_of_history(&self, key: &Key, now: Mono) -> Option<Duration> {
         let adds_up = |target: &TargetEntry| {
             let (work, since) = (&target.state.work, now.before(Duration::from_millis(crate::work::RECOVERY)));
-            let failures = work.history.list_downtimes(since, |proof| proof == Proof::Proven, now);
+            let failures = work.history.list_downtimes(since, |span| span.proof == Proof::Proven, now);
             failures.len() > 1
                 && work.history.sum_downtime(since, now) >= WORTH_REMEMBERING
                 && work.verdict.faults.iter().all(|of| !of.needs_step && now.time_since(of.since) < ADD_UP_WITHIN)
@@ -137,7 +137,7 @@ impl PolicyEntry {
         let (history, replica) = (&target.state.work.history, slot_of(&target.pod));
         let has_recovered_lately = self.history.health[target.slot]
             .is_some_and(|work| work.former.is_some() && now.time_since(work.since) < self.time_of_settled_work());
-        let failures = history.list_downtimes(Mono(0), |proof| proof != Proof::Symptom, now);
+        let failures = history.list_downtimes(Mono(0), |span| span.proof != Proof::Symptom, now);
         !target.is_calm()
             || has_recovered_lately
             || self.has_started_slowly(target)

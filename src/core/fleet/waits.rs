@@ -109,8 +109,12 @@ impl TargetEntry {
             && !self.is_seen_to_work(policy, since, now)
             // A validator signs however slow its RPC is, so only the chain can show that it has stopped.
             && (!policy.reads_commits() || matches!(work.role, RoleWork::Validator(of) if of.miss.is_some()));
-        let failures =
-            work.history.list_downtimes(since.before(PAUSES_COUNT_FOR), |proof| proof == Proof::Proven, now);
+        // A low wallet or a late packet does not show that its process pauses.
+        let failures = work.history.list_downtimes(
+            since.before(PAUSES_COUNT_FOR),
+            |span| span.proof == Proof::Proven && span.loss != Loss::Other,
+            now,
+        );
         let pauses =
             failures.iter().filter(|(_, until)| *until < since).map(|(from, until)| until.time_since(*from));
         Some(wait + pauses.sum::<Duration>()).filter(|wait| is_proven && *wait < LONGEST_WAIT)

@@ -194,8 +194,8 @@ impl History {
     }
 
     /// The times from `since` on that a span of any loss covers, oldest first.
-    pub fn list_downtimes(&self, since: Mono, counts: impl Fn(Proof) -> bool, now: Mono) -> Vec<(Mono, Mono)> {
-        let recent = self.spans.iter().filter(|span| span.until > since && counts(span.proof));
+    pub fn list_downtimes(&self, since: Mono, counts: impl Fn(&Span) -> bool, now: Mono) -> Vec<(Mono, Mono)> {
+        let recent = self.spans.iter().filter(|span| span.until > since && counts(span));
         let mut times: Vec<_> = recent.map(|span| (span.from.max(since), span.until.min(now))).collect();
         times.sort_unstable();
         times.dedup_by(|next, last| {
@@ -210,7 +210,7 @@ impl History {
 
     /// For how long it has been seen not to work from `since` on.
     pub fn sum_downtime(&self, since: Mono, now: Mono) -> Duration {
-        let times = self.list_downtimes(since, |proof| proof != Proof::Unobserved, now);
+        let times = self.list_downtimes(since, |span| span.proof != Proof::Unobserved, now);
         times.iter().map(|(from, until)| until.time_since(*from)).sum()
     }
 }

@@ -243,7 +243,8 @@ fn add_up(failures: &[Failure], wait: Duration) -> Duration {
 /// Pauses, starts and syncs do not count.
 fn has_relapsed_often(history: &History, now: Mono) -> bool {
     let since = now.before(REMEMBERED_FOR).max(history.pod_since);
-    let mut outages = history.list_downtimes(since, |proof| matches!(proof, Proof::Unproven | Proof::Proven), now);
+    let mut outages =
+        history.list_downtimes(since, |span| matches!(span.proof, Proof::Unproven | Proof::Proven), now);
     outages.retain(|(from, until)| until.since(*from) >= PAUSE);
     outages.len() >= REPEATED
         && outages.windows(2).any(|pair| pair[1].0.time_since(pair[0].1) >= TWO_MINUTES)

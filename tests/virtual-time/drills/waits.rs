@@ -56,6 +56,13 @@ fn lone_node_is_not_restarted_for_a_compaction_of_55_seconds() {
 }
 
 #[test]
+fn packets_that_were_late_before_a_hang_do_not_lengthen_its_wait() {
+    let events = "{fault: backlog, lasts: 110s}, {fault: hung, at: 150s, endedBy: [restart]}";
+    let report = run_on(HERMES, "", &format!("events: [{events}], expect: repair, for: 7m"));
+    assert!(super::times_of(&report, "Mainstay restarts")[0] <= 150 + 30, "{report:#?}");
+}
+
+#[test]
 fn validator_is_not_restarted_if_the_chain_pauses_around_the_end_of_its_compaction() {
     for (at, lasts) in (335..=359).step_by(3).flat_map(|at| [(at, 15), (at, 30), (at, 50), (at, 90)]) {
         let events = format!(
