@@ -50,7 +50,7 @@ const fn coverage(guard: Guard) -> Coverage {
         Guard::OldSchema => Test("fields_of_a_later_version_stay_and_let_no_action_begin"),
         Guard::Conflict => Test("a_second_installation_on_a_network_is_a_conflict"),
         Guard::Outranked => Test("conflict_and_outranked_name_the_other_policy"),
-        Guard::Mode => Test("manual_requests_bypass_only_the_mode"),
+        Guard::Mode => Test("manual_requests_bypass_the_mode_and_the_cooldown_of_a_preset"),
         Guard::Approval => Test("mode_approve_blocks_steps_without_admission_control"),
         Guard::Moved => Test("a_deleted_terminating_or_replaced_pod_is_not_the_target"),
         Guard::CrashLoop => Test("rollouts_bad_nodes_crash_loops_and_pauses_block_restarts"),
