@@ -33,6 +33,9 @@ spec:
     - jsonPath: .status.ceiling
       name: Ceiling
       type: integer
+    - jsonPath: .status.renewal.heights
+      name: Renewal
+      type: integer
     - jsonPath: .status.blocked
       name: Blocked
       type: string
@@ -78,9 +81,10 @@ spec:
               window:
                 default: 20
                 description: |-
-                  Number of heights that a signer reserves ahead of the chain. It can sign that many blocks while the API server cannot
-                  be reached, and a failover away from a signer that does not respond waits for that many. Use at most a tenth of the
-                  missed blocks that lead to jail: above that, the group reports the condition `WideWindow`.
+                  The most heights that a signer reserves ahead of the chain. It needs that many only where commits do not renew its
+                  heights (`status.renewal`): then it can sign that many blocks while the API server cannot be reached, and a failover
+                  away from a signer that does not respond waits for that many. Use at most a tenth of the missed blocks that lead to
+                  jail: above that, such a group reports the condition `WideWindow`.
                 format: int64
                 maximum: 10000
                 minimum: 4
@@ -153,7 +157,7 @@ spec:
                 - member
                 type: object
               ceiling:
-                description: The term signs only up to this height.
+                description: The term signs only up to this height, unless commits renew its heights.
                 format: int64
                 type: integer
               claims:
@@ -216,6 +220,7 @@ spec:
                     enum:
                     - SignerRefuses
                     - WindowFrozen
+                    - AbsentFromCommits
                     - KubeletConfirmed
                     - NodeOff
                     - JobSucceeded
@@ -243,6 +248,43 @@ spec:
                     type: object
                 required:
                 - kind
+                type: object
+              renewal:
+                description: |-
+                  For remote signers: how far a commit with the key lets the signer go on above the ceiling. Mainstay writes it once it
+                  has verified the chain's commits.
+                properties:
+                  heights:
+                    description: Number of heights that a commit renews. With 0, this term signs only up to its ceiling.
+                    format: int64
+                    type: integer
+                  trustedHeight:
+                    description: The height of the block that had the trusted validators.
+                    format: int64
+                    type: integer
+                  trustedValidators:
+                    description: A later block is believed if more than a third of their voting power has signed it.
+                    items:
+                      description: A validator of the chain.
+                      properties:
+                        key:
+                          description: Its public key of ed25519, in 64 hexadecimal digits.
+                          maxLength: 64
+                          type: string
+                        power:
+                          description: Its voting power.
+                          format: int64
+                          type: integer
+                      required:
+                      - key
+                      - power
+                      type: object
+                    maxItems: 1000
+                    type: array
+                required:
+                - heights
+                - trustedHeight
+                - trustedValidators
                 type: object
               sealed:
                 description: The highest height that the term can have signed, once its signer has stopped signing.

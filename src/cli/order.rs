@@ -74,6 +74,10 @@ pub struct AdoptArgs {
     /// The chain's latest height (or slot), verified by you after the previous signer has stopped; the window of reserved heights is added to it
     #[arg(long, value_name = "HEIGHT")]
     pub(super) head: Option<u64>,
+    /// Instead of --head, for a validator that was in no group: a height that none of its signatures is above. `mainstay status`
+    /// shows it once the validator's pod is gone
+    #[arg(long, value_name = "HEIGHT", conflicts_with_all = ["head", "epoch", "pod"])]
+    pub(super) last_signed: Option<u64>,
     /// The highest signing term that any signer, log or operator knows of; required if there is a record (`kubectl get sid`)
     #[arg(long = "term", alias = "epoch", value_name = "TERM")]
     epoch: Option<i64>,
@@ -278,7 +282,12 @@ fn spec(
                 return Err(OrderError::Epoch { stands, epoch });
             }
             spec.epoch = args.epoch.unwrap_or(epoch);
-            let evidence = Evidence { states: args.state.clone(), head: args.head, pod: args.pod.clone() };
+            let evidence = Evidence {
+                states: args.state.clone(),
+                head: args.head,
+                last_signed: args.last_signed,
+                pod: args.pod.clone(),
+            };
             let Heights { floor, head } = heights(&evidence, object.spec.window, record.as_ref())?;
             spec.adopt = Some(AdoptOrder {
                 floor,
@@ -409,6 +418,7 @@ mod tests {
                 whose: whose(),
                 state,
                 head,
+                last_signed: None,
                 epoch,
                 pod: None,
                 assertion,

@@ -344,6 +344,11 @@ impl Machines {
         self.state().killed_signers.insert(member.into());
     }
 
+    /// From now on, each commit lacks a third of the votes.
+    pub fn close_commits_early(&self) {
+        self.state().votes.is_closed_early = true;
+    }
+
     pub fn withhold_signatures(&self, member: &str) {
         self.state().unheard.insert(member.into());
     }

@@ -13,6 +13,8 @@ const OTHERS: usize = 16;
 pub(super) struct Votes {
     /// For each of our validators, the heights at which it stopped and began to vote, in turn. Shared with each answer.
     changes: Arc<BTreeMap<String, Vec<(u64, bool)>>>,
+    /// Whether a commit is closed at two thirds of the votes, so that each lacks another third of the validators.
+    pub is_closed_early: bool,
 }
 
 /// The public key of a validator. That of the signers is in the name of their identity.
@@ -69,7 +71,10 @@ impl Votes {
             let last = changes.iter().rev().find(|(from, _)| *from <= height);
             (name.clone(), last.is_some_and(|(_, votes)| *votes))
         });
-        others.chain(ours).collect()
+        let is_late = |name: &str| self.is_closed_early && Sha256::digest(format!("{name} {height}"))[0] < 0x52;
+        let mut all: Vec<_> = others.chain(ours).collect();
+        all.iter_mut().for_each(|(name, votes)| *votes &= !is_late(name));
+        all
     }
 }
 

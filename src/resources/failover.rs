@@ -152,7 +152,7 @@ impl Default for Standby {
 pub struct FailoverGroupStatus {
     /// The generation of the spec that this status describes.
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `WideWindow`, `Unlabelled`, `Unlatched`.
+    /// `Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `Renewing`, `WideWindow`, `Unlabelled`, `Unlatched`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,

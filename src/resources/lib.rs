@@ -64,7 +64,8 @@ pub use resync_order::{
 };
 pub use signing::{
     CarriedFile, ProofKind, SigningBlock, SigningCarried, SigningHandover, SigningHolder, SigningIdentity,
-    SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningShut, SigningTiming,
+    SigningIdentitySpec, SigningIdentityStatus, SigningPhase, SigningProof, SigningRenewal, SigningShut,
+    SigningTiming, TrustedValidator,
 };
 pub use size::{Percent, Size};
 pub use strict::DecodeStrictly;

@@ -105,6 +105,7 @@ words! {
         Blocked,
         DuplicateKey,
         WideWindow,
+        Renewing,
         Unlatched,
         Unlabelled,
     }
@@ -237,6 +238,8 @@ words! {
         OtherKey,
         Fits,
         NearJail,
+        Verified,
+        Unverified,
         FinalizerGone,
         Latched,
         NoLabel,

@@ -26,6 +26,7 @@ use serde_with::skip_serializing_none;
     printcolumn(name = "Epoch", type_ = "integer", json_path = ".status.epoch"),
     printcolumn(name = "Floor", type_ = "integer", json_path = ".status.floor"),
     printcolumn(name = "Ceiling", type_ = "integer", json_path = ".status.ceiling"),
+    printcolumn(name = "Renewal", type_ = "integer", json_path = ".status.renewal.heights"),
     printcolumn(name = "Blocked", type_ = "string", json_path = ".status.blocked"),
     printcolumn(name = "Age", type_ = "date", json_path = ".metadata.creationTimestamp")
 )]
@@ -40,9 +41,10 @@ pub struct SigningIdentitySpec {
     /// The `FailoverGroup` that may use the key.
     #[schemars(length(min = 1, max = 63))]
     pub group: String,
-    /// Number of heights that a signer reserves ahead of the chain. It can sign that many blocks while the API server cannot
-    /// be reached, and a failover away from a signer that does not respond waits for that many. Use at most a tenth of the
-    /// missed blocks that lead to jail: above that, the group reports the condition `WideWindow`.
+    /// The most heights that a signer reserves ahead of the chain. It needs that many only where commits do not renew its
+    /// heights (`status.renewal`): then it can sign that many blocks while the API server cannot be reached, and a failover
+    /// away from a signer that does not respond waits for that many. Use at most a tenth of the missed blocks that lead to
+    /// jail: above that, such a group reports the condition `WideWindow`.
     // In heights, and of the identity: the admission policy limits by it how far a signer raises the ceiling at once.
     #[serde(default = "default_window")]
     #[schemars(range(min = 4, max = 10_000))]
@@ -88,8 +90,11 @@ pub struct SigningIdentityStatus {
     pub proof: Option<SigningProof>,
     /// The term signs only above this height.
     pub floor: i64,
-    /// The term signs only up to this height.
+    /// The term signs only up to this height, unless commits renew its heights.
     pub ceiling: i64,
+    /// For remote signers: how far a commit with the key lets the signer go on above the ceiling. Mainstay writes it once it
+    /// has verified the chain's commits.
+    pub renewal: Option<SigningRenewal>,
     /// Number of processes that have become the signer in this term.
     pub claims: i64,
     /// Whether the last of them shut down properly, and lowered the ceiling to the last signed height.
@@ -104,6 +109,33 @@ pub struct SigningIdentityStatus {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 999), inner(length(max = 96), pattern("^[0-9a-f]{96}$")))]
     pub additional_keys: Vec<String>,
+}
+
+/// A signer may sign a few heights after each commit that has its own signature. Its term ends without a seal when as many
+/// commits in a row lack the key. Signers and Mainstay verify these commits as a light client does.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+#[schemars(transform = open)]
+pub struct SigningRenewal {
+    /// Number of heights that a commit renews. With 0, this term signs only up to its ceiling.
+    pub heights: i64,
+    /// The height of the block that had the trusted validators.
+    pub trusted_height: i64,
+    /// A later block is believed if more than a third of their voting power has signed it.
+    #[schemars(length(max = 1000))]
+    pub trusted_validators: Vec<TrustedValidator>,
+}
+
+/// A validator of the chain.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(transform = open)]
+pub struct TrustedValidator {
+    /// Its public key of ed25519, in 64 hexadecimal digits.
+    #[schemars(length(max = 64))]
+    pub key: String,
+    /// Its voting power.
+    pub power: i64,
 }
 
 /// The signing state at the end of a term. It is no secret: all of these signatures are on the chain.
@@ -245,6 +277,8 @@ pub enum ProofKind {
     SignerRefuses,
     /// The ceiling no longer rises, and no signer signs above it.
     WindowFrozen,
+    /// The commits up to the ceiling lack the key, so they renew no height above it.
+    AbsentFromCommits,
     /// The kubelet reported that every container of the pod has ended.
     KubeletConfirmed,
     /// The platform reported that the Kubernetes node is off.

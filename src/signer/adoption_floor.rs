@@ -13,6 +13,8 @@ pub struct Evidence {
     pub states: Vec<PathBuf>,
     /// A verified height of the chain.
     pub head: Option<u64>,
+    /// No lower than the last height that a validator outside of any group has signed.
+    pub last_signed: Option<u64>,
     /// The uid of the active signer's pod, if it has stopped for good.
     pub pod: Option<String>,
 }
@@ -42,6 +44,10 @@ pub enum FloorError {
          use only one of them"
     )]
     Head,
+    #[error(
+        "--last-signed is for the first adoption of a key, and a signer of this group may have reserved more heights: give --head"
+    )]
+    HasRecord,
     #[error("{0} is not a valid height")]
     Height(u64),
 }
@@ -63,10 +69,17 @@ pub fn heights(evidence: &Evidence, window: i64, record: Option<&Record>) -> Res
     let copied = past.iter().filter_map(|past| if let Past::Plain(height) = past { Some(*height) } else { None });
     let copied = copied.max().map(Height);
     let window = u64::try_from(window).unwrap_or(0);
-    let head = evidence.head.map(|head| above_head(Height(head), window, record));
+    if evidence.last_signed.is_some() && record.is_some() {
+        return Err(FloorError::HasRecord);
+    }
+    // A validator outside of a group reserves no heights.
+    let head =
+        evidence.head.map(|head| above_head(Height(head), window, record)).max(evidence.last_signed.map(Height));
     let of_gate = record.is_some_and(|record| record.hand_over == HandOver::Gate);
     let floor = match (&evidence.pod, head) {
-        (Some(_), Some(_)) if of_gate => return Err(FloorError::Head),
+        (Some(_), Some(_)) if of_gate && !record.is_some_and(Record::needs_absence) => {
+            return Err(FloorError::Head);
+        }
         (Some(uid), None) if of_gate => {
             let signed = of_gates.ok_or_else(|| FloorError::NoState(uid.clone()))?;
             // Heights up to this belong to earlier terms.
@@ -93,7 +106,7 @@ mod tests {
 
     fn evidence(states: &[&PathBuf], head: Option<u64>, pod: Option<&str>) -> Evidence {
         let states = states.iter().map(|path| (*path).clone()).collect();
-        Evidence { states, head, pod: pod.map(Into::into) }
+        Evidence { states, head, last_signed: None, pod: pod.map(Into::into) }
     }
 
     /// Term 4 of pod u1, being revoked, with heights 100 to 120.
@@ -131,6 +144,13 @@ mod tests {
         assert!(matches!(floor(&evidence(&[&copy], None, None), None), Err(FloorError::NoHead)));
         assert!(matches!(floor(&evidence(&[], None, None), None), Err(FloorError::Nothing)));
         assert!(matches!(floor(&evidence(&[], Some(u64::MAX), None), None), Err(FloorError::Height(_))));
+    }
+
+    #[test]
+    fn first_adoption_after_a_plain_validator_adds_no_window() {
+        let evidence = Evidence { last_signed: Some(493), ..evidence(&[], None, None) };
+        assert_eq!(heights(&evidence, 20, None).unwrap(), Heights { floor: 493, head: 493 });
+        assert!(matches!(heights(&evidence, 20, Some(&revoking())), Err(FloorError::HasRecord)));
     }
 
     #[test]

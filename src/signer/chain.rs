@@ -1,6 +1,6 @@
-//! The chain as the member's own node reports it: its head, and signatures of this key that this signer did not make. Safety
-//! does not depend on it. It detects another signer with the same key, and confirms heights that are far above the reserved
-//! ones.
+//! The chain as the member's own node reports it: its head, signatures of this key that this signer did not make, and the
+//! commits that renew its heights. Safety depends only on the last, which [`LightClient`] verifies. The others detect another
+//! signer with the same key, and confirm heights that are far above the reserved ones.
 
 use std::{
     sync::{Arc, Mutex},
@@ -18,6 +18,7 @@ use super::{
     durable_guard::{DurableGuard, lock},
     first_signature::Look,
     follow::rest,
+    light_client::{LightClient, Unverified},
     store::Medium,
 };
 
@@ -41,6 +42,8 @@ pub struct Chain {
     public: [u8; 32],
     /// The height that is read next, and the signing term that it belongs to.
     next: (Term, u64),
+    /// The latest block that was verified, and for which signing term.
+    verified: (Term, Height),
 }
 
 /// Why the chain could not be read.
@@ -50,13 +53,15 @@ pub enum Unseen {
     Failed(#[from] Failure),
     #[error("the answer of the node's RPC is unusable: {0}")]
     Nothing(#[from] Nothing),
+    #[error(transparent)]
+    Unverified(#[from] Unverified),
 }
 
 impl Chain {
     /// The RPC at `url`, of a node of the chain `network`, and the key to look for.
     pub fn new(client: Client, url: &str, network: impl Into<String>, public: [u8; 32]) -> Self {
         let (url, network) = (url.trim_end_matches('/').to_owned(), network.into());
-        Self { client, url, network, public, next: (Term::default(), 0) }
+        Self { client, url, network, public, next: (Term::default(), 0), verified: Default::default() }
     }
 
     /// Reads the chain every `every`, and when the guard requests it, until `stop`.
@@ -74,13 +79,19 @@ impl Chain {
         };
         let mut said = String::new();
         while !stop.is_cancelled() {
-            match stop.run_until_cancelled(self.look(guard)).await {
+            let seen = stop.run_until_cancelled(self.look(guard)).await;
+            counts.reads_commits.set(matches!(seen, Some(Ok(()))).into());
+            match seen {
                 Some(Err(unseen)) => {
-                    lock(guard).looked(Look::Away);
+                    if !matches!(unseen, Unseen::Unverified(_)) {
+                        lock(guard).looked(Look::Away);
+                    }
                     counts.rpc_errors.inc();
                     let words = unseen.to_string();
                     if words != said {
-                        warn!("{words}; meanwhile, another signer with this key is not detected");
+                        warn!(
+                            "{words}; meanwhile, no commit renews its heights, and another signer with this key may go unnoticed"
+                        );
                     }
                     said = words;
                 }
@@ -98,12 +109,35 @@ impl Chain {
     /// Reads the head once, and the new commits at reserved heights.
     pub async fn look<M: Medium>(&mut self, guard: &Arc<Mutex<DurableGuard<M>>>) -> Result<(), Unseen> {
         let head = commit::head(&self.network, &self.ask("/status").await?)?;
-        let hold = {
-            let mut guard = lock(guard);
-            guard.head(Height(head));
-            guard.own()
-        };
-        let Some(hold) = hold else {
+        lock(guard).head(Height(head));
+        let verified = self.verify(guard, Height(head)).await;
+        self.find_foreign_signatures(guard, head).await?;
+        Ok(verified?)
+    }
+
+    async fn verify<M: Medium>(
+        &mut self,
+        guard: &Arc<Mutex<DurableGuard<M>>>,
+        head: Height,
+    ) -> Result<(), Unverified> {
+        let Some((term, trusted, depth)) = lock(guard).find_commits_to_verify() else { return Ok(()) };
+        let known = if self.verified.0 == term { self.verified.1 } else { Height(0) };
+        let client = LightClient { client: &self.client, node: &self.url, chain: &self.network, key: self.public };
+        if head > known
+            && let Some(verified) = client.read(Some(&trusted), known, depth).await?
+        {
+            self.verified = (term, verified.validators.height);
+            lock(guard).note_verified(term, verified);
+        }
+        Ok(())
+    }
+
+    async fn find_foreign_signatures<M: Medium>(
+        &mut self,
+        guard: &Arc<Mutex<DurableGuard<M>>>,
+        head: u64,
+    ) -> Result<(), Unseen> {
+        let Some(hold) = lock(guard).own() else {
             lock(guard).looked(Look::Unread);
             return Ok(());
         };

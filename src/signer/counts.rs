@@ -60,6 +60,7 @@ pub struct Counts {
     pub record_unreadable: Gauge,
     pub wrong_account: Gauge,
     pub rpc_errors: Counter,
+    pub reads_commits: Gauge,
     pub key_store_ready: Gauge,
     waiting: Gauge,
     waits_for: Arc<Mutex<Option<String>>>,
@@ -95,6 +96,11 @@ impl Counts {
         all.register("latched", "Whether signing is blocked until an operator acts", self.locked_out.clone());
         all.register("key_store_ready", "Whether its key or its tmkms can sign", self.key_store_ready.clone());
         all.register("rpc_errors", "Failed reads of the node's chain", self.rpc_errors.clone());
+        all.register(
+            "reads_commits",
+            "Whether the last read of its node's commits succeeded",
+            self.reads_commits.clone(),
+        );
         all.register("api_errors", "Failed requests to the API server", self.api_errors.clone());
         all.register(
             "record_unreadable",

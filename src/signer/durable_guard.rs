@@ -6,8 +6,9 @@ use std::{collections::VecDeque, io, process, sync::Arc};
 use mainstay_core::encoding::to_hex;
 use mainstay_signing::{
     Epoch, Height, Term,
+    renewal::{TrustedValidators, choose_reserve},
     signing::{
-        self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, ObservedHead, Refusal, decide,
+        self, Act, Answer, Ask, Content, Event, Gate, Hold, Hrs, Limits, Me, ObservedHead, Part, Refusal, decide,
     },
 };
 use tokio::{sync::Notify, time::Instant};
@@ -18,6 +19,7 @@ use super::{
     counts::Counts,
     double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
     first_signature::{First, Look},
+    light_client::Verified,
     messages,
     operator_wait::OperatorWait,
     privval::{self, BlockId, Place, Timestamp, canonical::Signed},
@@ -57,6 +59,10 @@ pub struct DurableGuard<M> {
     made: VecDeque<Precommit>,
     /// When it made the last of them.
     precommitted_at: u64,
+    /// The newest commit that has the key.
+    committed: Height,
+    /// The newest validators that the record has, or that follow from those, and the signing term of that record.
+    trusted: Option<(Term, TrustedValidators)>,
     counts: Counts,
     /// This machine's time for the signature log, in milliseconds since the Unix epoch.
     now: fn() -> i64,
@@ -113,6 +119,8 @@ impl<M: Medium> DurableGuard<M> {
             clock: Instant::now(),
             made: VecDeque::new(),
             precommitted_at: 0,
+            committed: Height(0),
+            trusted: None,
             counts,
             now,
             die,
@@ -161,6 +169,9 @@ impl<M: Medium> DurableGuard<M> {
 
     /// Whether the node is about to store a block, and with it the commit of the height before.
     pub(super) fn expects_block(&self) -> bool {
+        if matches!(self.gate.part, Part::AwaitingAbsence(_)) {
+            return true;
+        }
         let is_ahead = self.made.back().zip(self.head).is_some_and(|(last, head)| last.height > head.height.0);
         is_ahead && self.ticks().saturating_sub(self.precommitted_at) < BLOCK_WITHIN
     }
@@ -182,7 +193,13 @@ impl<M: Medium> DurableGuard<M> {
 
     /// Takes a record that was read, and the identity's `window`. Returns what to write, with the version that was read.
     pub fn seen(&mut self, record: mainstay_signing::Record, window: u64) -> Option<mainstay_signing::Record> {
-        (self.limits.window, self.limits.jump) = (window, window.saturating_mul(JUMP));
+        let uncommitted = self.made.iter().rev().take_while(|made| made.height > self.committed.0).count();
+        self.limits.window = choose_reserve(window, record.renewed_heights(), uncommitted as u64);
+        self.limits.jump = window.saturating_mul(JUMP);
+        let recorded = record.renewal.as_ref().map(|renewal| &renewal.trusted);
+        self.trusted
+            .take_if(|(term, own)| *term != record.term || recorded.is_none_or(|of| of.height > own.height));
+        self.trusted = self.trusted.take().or_else(|| Some((record.term, recorded?.clone())));
         if self.is_idle() {
             self.begun = ObservedHead { height: record.ceiling, at: self.ticks() };
         }
@@ -192,6 +209,29 @@ impl<M: Medium> DurableGuard<M> {
         let put = self.take(&Event::Seen { record, asked: self.sought() });
         self.give_up(term.epoch, adopted, floor);
         put
+    }
+
+    /// While commits decide what it may sign: its term, the validators to believe, and how many commits matter.
+    pub fn find_commits_to_verify(&self) -> Option<(Term, TrustedValidators, u64)> {
+        let (Part::Holding(hold) | Part::AwaitingAbsence(hold)) = self.gate.part else { return None };
+        let (term, trusted) = self.trusted.clone().filter(|_| hold.renewed_heights > 0)?;
+        Some((term, trusted, hold.renewed_heights))
+    }
+
+    /// Takes commits that were verified from the validators of this term.
+    pub fn note_verified(&mut self, term: Term, verified: Verified) {
+        let Some((_, trusted)) = self.trusted.as_mut().filter(|(of, _)| *of == term) else { return };
+        if verified.validators.height > trusted.height {
+            *trusted = verified.validators;
+        }
+        if let Some(height) = verified.committed {
+            self.committed = self.committed.max(height);
+            self.take(&Event::Committed(height));
+        }
+        if matches!(self.gate.part, Part::AwaitingAbsence(_)) {
+            self.take(&Event::Absent(verified.absence));
+            self.hurry.notify_one();
+        }
     }
 
     /// Limits `own` where a later signing term begins. After an adoption it is empty: an operator has checked the key.
@@ -272,11 +312,15 @@ impl<M: Medium> DurableGuard<M> {
 
     fn take(&mut self, event: &Event) -> Option<mainstay_signing::Record> {
         let (next, acts) = signing::step(&self.gate, event, &self.limits);
-        if next.part != self.gate.part {
+        // A new ceiling is no news.
+        let describe = |gate: &Gate| {
+            gate.hold().map_or(gate.part, |hold| Part::Holding(Hold { ceiling: hold.start, ..hold }))
+        };
+        if describe(&next) != describe(&self.gate) {
             messages::part(&next.part);
-            if next.hold().is_some_and(|hold| !self.is_read(hold.term)) {
-                self.wanted.notify_one();
-            }
+        }
+        if next.part != self.gate.part && next.hold().is_some_and(|hold| !self.is_read(hold.term)) {
+            self.wanted.notify_one();
         }
         self.own = self.own();
         self.gate = next;

@@ -41,7 +41,9 @@ pub async fn follow<M: Medium, R: Registry>(
             counts.api_errors.inc();
             let words = error.to_string();
             if words != said {
-                warn!("{words}; signing continues up to the confirmed ceiling, and not above it");
+                warn!(
+                    "{words}; signing continues up to the confirmed ceiling, and for as long as commits renew its heights"
+                );
             }
             said = words;
         } else if !said.is_empty() {

@@ -8,13 +8,13 @@
 //! - [`durable_guard`] is the guard in production: it stores each decision ([`store`], [`signature_log`]) before the
 //!   signature leaves. [`follow`] reads and writes the signing record for it, through a [`registry`].
 //! - [`chain`] and [`commit`] look for signatures of the key that this signer did not make; the [`first_signature`] signature waits
-//!   for them.
+//!   for them. [`light_client`] verifies the commits that renew its heights.
 //! - [`process`] runs all of it, with what every process of a [`member`] needs.
 //! - [`launcher`] starts and stops a signer that has no such socket. A [`backend`] gives a running client its key
 //!   ([`keymanager`], for Ethereum) or its identity ([`solana`]); [`client`] finds and ends the client's processes.
 //!
 //! An audit of what decides about a signature needs `decide.rs`, `state.rs`, `watch.rs` and `reach.rs` of
-//! `mainstay_signing::signing`, and here `answer.rs`, `double_sign_guard.rs`, `durable_guard.rs` and `store.rs`.
+//! `mainstay_signing::signing`, and here `answer.rs`, `double_sign_guard.rs`, `durable_guard.rs`, `light_client.rs` and `store.rs`.
 
 // `clippy.toml` refuses to read the clock; only crates with I/O may.
 #![allow(clippy::disallowed_methods)]
@@ -44,6 +44,7 @@ pub mod keymanager;
 pub mod kms;
 pub mod last_height;
 pub mod launcher;
+pub mod light_client;
 pub mod member;
 pub mod messages;
 mod operator_wait;

@@ -13,6 +13,11 @@ pub(super) fn part(part: &Part) {
     match part {
         Part::Idle => info!("standby: another member is the active signer"),
         Part::Bidding { term, .. } => info!(epoch = term.epoch.0, "claiming the signing term"),
+        Part::AwaitingAbsence(hold) => info!(
+            epoch = hold.term.epoch.0,
+            commits = hold.renewed_heights,
+            "an earlier process has not recorded its last signature: signing begins after so many commits without the key"
+        ),
         Part::Holding(hold) => {
             info!(
                 epoch = hold.term.epoch.0,

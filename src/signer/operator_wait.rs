@@ -53,6 +53,7 @@ fn find_wait(record: &Record, own: &Pod) -> Option<(&'static str, Duration)> {
         (Phase::Revoking { .. }, HandOver::Launcher(_, timing)) => {
             ("is revoked", STEP_WITHIN + Duration::from_millis(timing.wait()))
         }
+        (Phase::Revoking { .. }, _) if record.needs_absence() => ("is revoked", 4 * STEP_WITHIN),
         (Phase::Revoking { .. }, _) => ("is revoked", STEP_WITHIN),
         (Phase::Active(holder), _) if holder.pod.uid == own.uid => return None,
         (Phase::Active(holder), _) if holder.pod.member == own.member => {

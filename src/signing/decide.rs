@@ -4,13 +4,14 @@
 use std::collections::BTreeSet;
 
 use super::{
-    Activation, Event, HandOver, Height, Holder, LaunchedSigner, Missing, Phase, Proof, Record, Share, Shut,
-    Unreadable,
+    Activation, Event, HandOver, Height, Holder, LaunchedSigner, Missing, Phase, Proof, Record, SEAL_WITHIN,
+    Share, Shut, Unreadable,
     candidates::{Candidate, Choice, require_signing_state},
     finalizer::{MemberPod, releasable},
     key_check::KeyCheck,
     key_set::pending_change,
     orders::queue::{self, Answer, Request},
+    renewal::{Absence, RenewalOffer},
     sites::{self, OtherSites},
     status::{self, State, Status, Surroundings},
     step,
@@ -55,6 +56,8 @@ pub struct Observed {
     pub key_in_pod: Option<String>,
     /// Whether something else signs with a key that is new in the next term.
     pub key_check: KeyCheck,
+    /// Whether the order that has begun the record says not to read the chain.
+    pub skips_chain: bool,
     /// Whether the chain has punished the key.
     pub punished: bool,
     pub last_signer: Option<String>,
@@ -63,6 +66,10 @@ pub struct Observed {
     pub head: Option<Height>,
     /// How many heights a remote signer reserves.
     pub window: u64,
+    /// By which commits would renew a remote signer's heights.
+    pub renewal: Option<RenewalOffer>,
+    /// What verified commits show of a signer that has not sealed.
+    pub commits: RecentCommits,
     /// What proves that the former signer has stopped.
     pub proof: Option<Proof>,
     /// What is missing for a proof, as the end of a sentence.
@@ -79,6 +86,19 @@ pub struct Observed {
     pub activation: Activation,
     /// For a group with members at several sites.
     pub sites: Option<OtherSites>,
+}
+
+/// What the newest commits show of the key.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub enum RecentCommits {
+    /// Nothing yet: the next blocks will.
+    #[default]
+    Awaited,
+    /// New ones have it.
+    Signed,
+    Absent(Absence),
+    /// They should have shown something by now, and have not, for this reason.
+    Overdue(String),
 }
 
 /// The pod of the active signer.
@@ -179,11 +199,14 @@ impl Default for Observed {
             key_elsewhere: None,
             key_in_pod: None,
             key_check: KeyCheck::Passed,
+            skips_chain: false,
             punished: false,
             last_signer: None,
             holder: HolderPod::default(),
             head: None,
             window: 0,
+            renewal: None,
+            commits: RecentCommits::Awaited,
             proof: None,
             no_proof: String::new(),
             share: Share::Unknown,
@@ -252,15 +275,30 @@ fn next(seen: &Observed, answers: &mut Vec<Answer>) -> Next {
     if seen.punished && record.shut < Some(Shut::Punished) {
         return Next::Write(step(record, Event::Shut(Shut::Punished)));
     }
+    if let RecentCommits::Absent(absence) = seen.commits
+        && let Some(next) = change(record, Event::Absent(absence))
+    {
+        return Next::Write(next);
+    }
     match (&record.phase, record.shut) {
         (Phase::Revoking { holder, blocked }, _) => revoke(seen, record, holder, *blocked),
         (_, Some(why)) => wait(State::Disabled(why), status::disabled(&seen.namespace, &seen.group, record, why)),
         (Phase::Active(holder), None) => {
             let clock = seen.beacon_clock.as_ref().filter(|_| imports_keys(record.hand_over));
-            clock.and_then(|clock| clock.add_to(record)).map_or_else(|| follow(seen, record, holder), Next::Write)
+            // Every write has to advance the record, so an offer without newer validators waits for the next term.
+            let offer =
+                seen.renewal.clone().filter(|offer| Some(offer.renewal.trusted.height) > record.trusted_height());
+            let next =
+                clock.and_then(|clock| clock.add_to(record)).or_else(|| change(record, Event::Renewable(offer?)));
+            next.map_or_else(|| follow(seen, record, holder), Next::Write)
         }
         (Phase::Fenced(_), None) => choose(seen, record),
     }
+}
+
+/// The record after an event, if that changes it.
+fn change(record: &Record, event: Event) -> Option<Record> {
+    Some(step(record, event)).filter(|next| next != record)
 }
 
 const fn imports_keys(hand_over: HandOver) -> bool {
@@ -329,13 +367,13 @@ fn activate(seen: &Observed, record: &Record, holder: &Holder) -> Option<Next> {
             return Some(wait(State::NotActivated, why));
         }
     }
-    let next = step(record, Event::Begun { epoch: record.term.epoch });
-    (next != *record).then_some(Next::Write(next))
+    change(record, Event::Begun { epoch: record.term.epoch }).map(Next::Write)
 }
 
 /// Ends a signing term once it is certain that its signer signs nothing more in it.
 fn revoke(seen: &Observed, record: &Record, holder: &Holder, blocked: Option<Missing>) -> Next {
     let (event, missing) = match &seen.external {
+        External::None if record.needs_absence() => return await_absence(seen, record, holder, blocked),
         External::None => (found(seen, seen.proof.clone()), seen.no_proof.clone()),
         External::Endpoint { leads_to, .. } if !leads_to.is_empty() => return Next::Lead(None),
         // The signer refuses a second signature by itself.
@@ -343,8 +381,7 @@ fn revoke(seen: &Observed, record: &Record, holder: &Holder, blocked: Option<Mis
         External::Job(Run::Absent(_)) if blocked.is_none() => return Next::Run(Part::Revoke),
         External::Job(run) => job_result(seen, record, run),
     };
-    let next = step(record, event);
-    if next != *record {
+    if let Some(next) = change(record, event) {
         return Next::Write(next);
     }
     match blocked {
@@ -356,6 +393,30 @@ fn revoke(seen: &Observed, record: &Record, holder: &Holder, blocked: Option<Mis
             State::Sealing,
             format!("waiting for {} to record its last signed height{missing}", holder.pod.member),
         ),
+    }
+}
+
+/// While the former signer has not sealed, and commits have not ended its renewal.
+fn await_absence(seen: &Observed, record: &Record, holder: &Holder, blocked: Option<Missing>) -> Next {
+    let (member, commits) = (&holder.pod.member, record.renewed_heights());
+    let end = format!("record its last signed height, or for {commits} commits without the key");
+    match (&seen.commits, blocked) {
+        (RecentCommits::Signed, _) => wait(
+            State::SignsOn,
+            format!(
+                "{member} signs on and has not read the failover, so check its way to the API server; waiting for it to {end}"
+            ),
+        ),
+        (RecentCommits::Overdue(why), Some(missing)) => {
+            let needed = status::needed(&seen.namespace, &seen.group, record).unwrap_or_default();
+            wait(State::Blocked(missing), format!("{needed} ({why})"))
+        }
+        (RecentCommits::Overdue(_), None) => {
+            Next::Write(step(record, Event::Found { proof: None, share: Share::Unknown, waited: SEAL_WITHIN }))
+        }
+        (RecentCommits::Awaited | RecentCommits::Absent(_), _) => {
+            wait(State::Sealing, format!("waiting for {member} to {end}"))
+        }
     }
 }
 
@@ -392,6 +453,11 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     if let Some(status) = status::of_key_check(&seen.namespace, &seen.group, record, &seen.key_check) {
         return Next::Wait(status);
     }
+    if record.needs_absence() && !seen.skips_chain {
+        return Next::Wait(status::of_adoption(&seen.namespace, &seen.group, record, &seen.commits));
+    }
+    // A person has answered for the commits, and the chain's validators are learned anew.
+    let record = &Record { renewal: record.renewal.clone().filter(|_| !record.needs_absence()), ..record.clone() };
     let mut members = seen.members.clone();
     if seen.hands_over_memory {
         require_signing_state(record, &mut members);
@@ -442,5 +508,6 @@ fn choose(seen: &Observed, record: &Record) -> Next {
     if next == *record {
         return wait(State::LastEpoch, "the counter of signing terms is at its maximum: no new term can begin");
     }
+    let next = seen.renewal.as_ref().and_then(|offer| next.take_offer(offer)).unwrap_or(next);
     Next::Write(Record { additional_keys: seen.next_keys.clone().into(), ..next })
 }

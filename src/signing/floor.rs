@@ -5,8 +5,9 @@ use super::{Height, Record};
 /// No lower than any height that a remote signer can own while this is the chain's head. `window` is that of the identity.
 ///
 /// A signer whose node works on the height after the head owns a window above that. Heights of a window that was once larger
-/// are below the record's ceiling, which the floor never goes below.
+/// are below the record's ceiling, which the floor never goes below. No commit renews heights further above the head.
 pub fn above_head(head: Height, window: u64, record: Option<&Record>) -> Height {
+    let window = window.max(record.map_or(0, Record::renewed_heights));
     head.plus(1).plus(window).max(record.map_or(Height(0), Record::bound))
 }
 

@@ -77,6 +77,8 @@ pub struct ChainWatch {
     /// If none was declared, it is the block in progress at the first reading.
     since: Option<Height>,
     pub read_through: Height,
+    /// The longest [`Reading::span`] so far.
+    span: u64,
     /// The highest head, and when it was first seen (milliseconds).
     head: Option<(Height, u64)>,
 }
@@ -85,7 +87,7 @@ impl ChainWatch {
     /// For the keys that are new in the term after this record.
     pub fn new(record: &Record, declared: Option<Height>) -> Self {
         let floor = if record.awaits_first_term() { record.floor } else { Height(0) };
-        Self { floor, since: declared.map(|head| head.min(floor)), read_through: Height(0), head: None }
+        Self { floor, since: declared.map(|head| head.min(floor)), read_through: Height(0), span: 0, head: None }
     }
 
     /// A signature above this height is another signer's.
@@ -103,6 +105,7 @@ impl ChainWatch {
             return KeyCheck::Signed(height);
         }
         self.read_through = self.read_through.max(reading.read_through);
+        self.span = self.span.max(reading.span);
         if !reading.is_complete {
             return KeyCheck::Unread("no node has returned all recent commits");
         }
@@ -116,12 +119,12 @@ impl ChainWatch {
         let rests = |(blocks, least): (u64, u64)| {
             now.saturating_sub(rose_at) >= pace.block_time.saturating_mul(blocks).max(least)
         };
-        let until = since.plus(reading.span).max(if pace.has_floor { self.floor } else { since });
+        let until = since.plus(self.span).max(if pace.has_floor { self.floor } else { since });
         // A key that the chain needs is adopted right above its last signature. Another signer would let the chain move.
         let needs_key = pace.has_floor && since == self.floor && head.plus(1) >= since && rests(STANDS_AFTER);
         if reading.read_through >= until || needs_key {
             KeyCheck::Passed
-        } else if until > head.plus(reading.span).plus(pace.window.saturating_mul(2)) {
+        } else if until > head.plus(self.span).plus(pace.window.saturating_mul(2)) {
             KeyCheck::Ahead(until)
         } else if rests(STUCK_AFTER) {
             KeyCheck::Unread("the nodes show no new block")

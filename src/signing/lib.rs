@@ -3,7 +3,8 @@
 //! For one consensus key, every height belongs to one signing term, and only the signer of that term signs there. The
 //! [`Record`] says which term owns which heights, and every write of it carries the resourceVersion that its writer read.
 //! [`step`] moves the record from one active signer to the next, and [`signing`] decides for the signer. So two processes
-//! never own the same height, even if one was paused, cut off or restored from a backup.
+//! never own the same height, even if one was paused, cut off or restored from a backup. [`renewal`] has the rule by which a
+//! signer goes on above the record's ceiling, and its proof.
 //!
 //! Where information is missing, the failover waits: a delay costs missed blocks, a second signature costs the key.
 //!
@@ -23,6 +24,7 @@ mod name;
 pub mod node_off;
 pub mod orders;
 mod record;
+pub mod renewal;
 pub mod signing;
 pub mod sites;
 pub mod status;
@@ -31,7 +33,7 @@ pub mod watermark;
 pub mod who_signs;
 mod wire;
 
-pub use decide::{Decision, External, HolderPod, Next, Observed, Part, Run, decide};
+pub use decide::{Decision, External, HolderPod, Next, Observed, Part, RecentCommits, Run, decide};
 pub use floor::above_head;
 pub use group::{invalid_member, mismatch};
 pub use launcher_timing::{ANSWER, LONGEST, PAUSE, SHORTEST, STOP, Timing};

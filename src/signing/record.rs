@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use serde::{Deserialize, Serialize};
 
-use super::launcher_timing::Timing;
+use super::{launcher_timing::Timing, renewal::Renewal};
 
 pub use mainstay_resources::{SigningBlock as Missing, SigningShut as Shut};
 
@@ -109,6 +109,8 @@ pub enum Proof {
     SignerRefuses,
     /// No remote signer signs above the frozen ceiling, whatever happens to it.
     WindowFrozen,
+    /// Verified commits up to the ceiling lack the key, so they renew nothing above it.
+    AbsentFromCommits,
     /// The kubelet reported that every container of the pod has ended.
     KubeletConfirmed(Arc<Pod>),
     /// The Kubernetes node is marked as switched off.
@@ -140,8 +142,10 @@ pub struct Record {
     pub phase: Phase,
     /// The term signs only above this height,
     pub floor: Height,
-    /// and only up to this one.
+    /// and only up to this one,
     pub ceiling: Height,
+    /// unless commits renew its heights.
+    pub renewal: Option<Renewal>,
     /// How many processes have claimed this term.
     pub claims: u32,
     /// Whether the last of them stopped gracefully, and lowered the ceiling to what was signed.
@@ -169,6 +173,9 @@ pub struct Progress {
     ceiling: Height,
     shut: Option<Shut>,
     blocked: Option<Missing>,
+    /// The height of the trusted validators.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    trusted: Option<Height>,
 }
 
 impl Record {
@@ -181,6 +188,7 @@ impl Record {
             phase: Phase::Fenced(Proof::Asserted),
             floor,
             ceiling: floor,
+            renewal: None,
             claims: 0,
             lowered: false,
             sealed: None,
@@ -206,7 +214,8 @@ impl Record {
         self.inherited().map(|carried| Arc::new(Carried { epoch: self.term.epoch, ..carried.clone() }))
     }
 
-    /// The highest height that this term can have signed, or can sign without another raise.
+    /// The highest height that this term can have signed, or can sign without another raise. It may have signed more while
+    /// it [`Self::needs_absence`].
     pub fn bound(&self) -> Height {
         self.sealed.unwrap_or(self.ceiling).max(self.floor)
     }
@@ -258,6 +267,7 @@ impl Record {
             phase,
             floor: _,
             ceiling,
+            renewal: _,
             claims,
             lowered,
             sealed,
@@ -268,6 +278,7 @@ impl Record {
         let (rank, blocked) = match phase {
             Phase::Active(_) => (0, None),
             Phase::Revoking { blocked, .. } => (1, *blocked),
+            Phase::Fenced(Proof::AbsentFromCommits) => (3, None),
             Phase::Fenced(_) => (2, None),
         };
         Progress {
@@ -279,6 +290,7 @@ impl Record {
             ceiling: *ceiling,
             shut: *shut,
             blocked,
+            trusted: self.trusted_height(),
         }
     }
 }

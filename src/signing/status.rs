@@ -2,10 +2,12 @@
 
 use mainstay_resources::reported::ConditionReason;
 
-use super::{HandOver, Height, Holder, Missing, Phase, Record, Shut, key_check::KeyCheck};
+use super::{HandOver, Height, Holder, Missing, Phase, RecentCommits, Record, Shut, key_check::KeyCheck};
 
 /// While something is in progress (milliseconds): a signer reads its record twice a second.
 const SOON: u64 = 300;
+/// While the next block may end a wait.
+const EACH_BLOCK: u64 = 1_000;
 /// While something outside of Mainstay has to change.
 pub const RETRY: u64 = 2_000;
 /// While nothing has to be done.
@@ -59,6 +61,8 @@ pub enum State {
     NotActivated,
     /// The former signer is given time to record its last signed height.
     Sealing,
+    /// The former signer has not read its revocation, and commits renew its heights.
+    SignsOn,
     /// The failover needs an operator.
     Blocked(Missing),
     /// The namespace or the group is being deleted.
@@ -111,6 +115,7 @@ impl State {
             Self::Activating => ConditionReason::Activating,
             Self::NotActivated => ConditionReason::NotActivated,
             Self::Sealing => ConditionReason::Sealing,
+            Self::SignsOn => ConditionReason::Frozen,
             Self::Blocked(why) => why.into(),
             Self::Leaving => ConditionReason::Leaving,
             Self::DuplicateKey => ConditionReason::DuplicateKey,
@@ -131,6 +136,7 @@ impl State {
     pub const fn pause(self) -> u64 {
         match self {
             Self::Changing | Self::Sealing | Self::Activating => SOON,
+            Self::SignsOn | Self::CheckingKey => EACH_BLOCK,
             Self::OldSchema
             | Self::Invalid
             | Self::IdentityUnreadable
@@ -141,7 +147,6 @@ impl State {
             | Self::Blocked(_)
             | Self::Leaving
             | Self::DuplicateKey
-            | Self::CheckingKey
             | Self::KeyUnchecked
             | Self::NoneFit => RETRY,
             _ => TICK,
@@ -162,7 +167,7 @@ impl State {
 
     /// Whether no signature is missing: a member signs, or the key is not in use yet.
     pub const fn is_calm(self) -> bool {
-        matches!(self, Self::Held | Self::NotBegun | Self::CheckingKey | Self::Left)
+        matches!(self, Self::Held | Self::SignsOn | Self::NotBegun | Self::CheckingKey | Self::Left)
     }
 }
 
@@ -233,7 +238,7 @@ pub fn active(record: &Record, holder: &Holder, around: Surroundings<'_>) -> Sta
         );
         return Status::new(State::HeadUnknown, message);
     };
-    if head > record.ceiling {
+    if head > record.ceiling && record.renewed_heights() == 0 {
         let message = format!(
             "the chain has passed height {}, the last one that {member} has reserved: its remote signer is down or cannot \
              reach the API server, or its node requests no signatures",
@@ -262,8 +267,7 @@ pub fn without_record(before: Option<&str>) -> Status {
     };
     let message = format!(
         "the signing record is gone, and {holder} signed last: the SigningIdentity was deleted and created again. A remote \
-         signer may still sign the heights that it had reserved: read the last height from the state of every member, and \
-         `mainstay adopt` above it"
+         signer may still sign: stop every member, read the last height from its state, and `mainstay adopt` above it"
     );
     Status::new(State::RecordGone, message)
 }
@@ -342,6 +346,23 @@ pub fn of_key_check(namespace: &str, group: &str, record: &Record, check: &KeyCh
     Some(Status::new(state, message))
 }
 
+/// While an adoption waits for commits without the key.
+pub fn of_adoption(namespace: &str, group: &str, record: &Record, commits: &RecentCommits) -> Status {
+    let (heights, floor) = (record.renewed_heights(), record.floor.0);
+    let awaited =
+        format!("a member signs when {heights} commits in a row, up to height {floor} or later, lack the key");
+    match commits {
+        RecentCommits::Overdue(why) => Status::new(
+            State::KeyUnchecked,
+            format!(
+                "{awaited}, and {why}. If you are certain that no signer of this key runs: {}",
+                adopt_again(namespace, group, record, " --skip-chain-check")
+            ),
+        ),
+        _ => Status::new(State::CheckingKey, awaited),
+    }
+}
+
 /// What an operator has to do for a blocked failover, with the commands; `None` if it is not blocked.
 pub fn needed(namespace: &str, group: &str, record: &Record) -> Option<String> {
     let Phase::Revoking { holder, blocked: Some(why) } = &record.phase else { return None };
@@ -354,6 +375,13 @@ pub fn needed(namespace: &str, group: &str, record: &Record) -> Option<String> {
         Missing::Proof => format!(
             "no proof that the former signer has stopped (pod {uid} of {member}): delete the pod, never with --force, and \
              bring its Kubernetes node back; or make sure that the machine is off, then run {release}"
+        ),
+        Missing::ChainNeedsUs if record.needs_absence() => format!(
+            "no verified commits show that {member} has stopped signing: let its remote signer reach the API server, so that \
+             it records its last signed height. If its pod has stopped for good, read that from its state: {}. Without its \
+             state, and only if the chain continues without this key: {}",
+            command("adopt", " --state FOLDER"),
+            command("adopt", &format!(" {HEAD_PLACEHOLDER}"))
         ),
         Missing::ChainNeedsUs => format!(
             "the chain cannot pass height {} without this key, or that is unknown: start the remote signer of {member} \

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use super::{
     Activation, Boot, Carried, Epoch, HandOver, Height, Holder, Missing, Phase, Pod, Proof, Record, Shut, Term,
+    renewal::{Absence, RenewalOffer},
 };
 
 /// How much time a revoked remote signer has to seal before its frozen window counts as proof (milliseconds). After a seal
@@ -25,6 +26,10 @@ pub enum Event {
         /// How long this process has known of `Revoking`, by its monotonic clock (milliseconds).
         waited: u64,
     },
+    /// Commits lack the key. This must be true: safety depends on it.
+    Absent(Absence),
+    /// Mainstay has verified the chain's validators.
+    Renewable(RenewalOffer),
     /// An operator confirms that this pod has stopped for good.
     Released { epoch: Epoch, uid: String },
     /// This member is chosen to sign next.
@@ -90,8 +95,15 @@ pub fn step(record: &Record, event: Event) -> Record {
                 }
             }
         }
+        (Phase::Revoking { .. } | Phase::Fenced(_), Event::Absent(absence))
+            if record.needs_absence() && absence.ends(record.ceiling, record.renewed_heights()) =>
+        {
+            (next.phase, next.ceiling) = (Phase::Fenced(Proof::AbsentFromCommits), absence.through);
+        }
+        (Phase::Active(_), Event::Renewable(offer)) => next = record.take_offer(&offer).unwrap_or(next),
+        // That the pod has stopped does not say how far commits had taken it.
         (Phase::Revoking { holder, .. }, Event::Released { epoch, uid })
-            if epoch == record.term.epoch && uid == holder.pod.uid =>
+            if epoch == record.term.epoch && uid == holder.pod.uid && record.renewed_heights() == 0 =>
         {
             next.carried = left(record, holder);
             next.phase = Phase::Fenced(Proof::Asserted);
@@ -108,7 +120,7 @@ pub fn step(record: &Record, event: Event) -> Record {
             next.phase = Phase::Revoking { holder: holder.clone(), blocked: Some(Missing::Proof) };
         }
         (Phase::Fenced(_), Event::Offered { pod, activation, hand_over })
-            if record.shut.is_none() && record.leads_to(hand_over) =>
+            if record.shut.is_none() && record.leads_to(hand_over) && !record.needs_absence() =>
         {
             if let Some(epoch) = after(record.term.epoch) {
                 next = activate(record, Term { epoch, activation }, pod, hand_over);
@@ -120,6 +132,7 @@ pub fn step(record: &Record, event: Event) -> Record {
         (_, Event::Adopted { above, floor, activation }) => {
             if let Some(epoch) = after(above) {
                 next = Record::adopted(epoch, activation, floor.max(record.bound()));
+                next.renewal.clone_from(&record.renewal);
             }
         }
         (_, Event::AdoptedAfter { epoch, uid, floor, activation }) if epoch == record.term.epoch => {
@@ -145,6 +158,7 @@ fn fence(record: &Record, holder: &Holder, proof: Option<Proof>, share: Share, w
         HandOver::Gate if record.is_tight() => Finding::Proven(Proof::SignerRefuses),
         HandOver::Gate if waited < SEAL_WITHIN => Finding::Wait,
         HandOver::Gate => match share {
+            Share::Small if record.needs_absence() => Finding::Wait,
             Share::Small => Finding::Proven(Proof::WindowFrozen),
             Share::Third | Share::Unknown => Finding::Blocked(Missing::ChainNeedsUs),
         },
@@ -171,7 +185,11 @@ fn fence(record: &Record, holder: &Holder, proof: Option<Proof>, share: Share, w
 fn proves(proof: &Proof, holder: &Holder) -> bool {
     match proof {
         Proof::KubeletConfirmed(pod) | Proof::NodeOff(pod) => *pod == holder.pod,
-        Proof::SignerRefuses | Proof::WindowFrozen | Proof::JobSucceeded | Proof::Asserted => false,
+        Proof::SignerRefuses
+        | Proof::WindowFrozen
+        | Proof::AbsentFromCommits
+        | Proof::JobSucceeded
+        | Proof::Asserted => false,
     }
 }
 
@@ -199,6 +217,7 @@ fn activate(record: &Record, term: Term, pod: Arc<Pod>, hand_over: HandOver) -> 
         phase: Phase::Active(Holder { pod, boot: None }),
         floor,
         ceiling: floor,
+        renewal: record.renewal.clone().filter(|_| hand_over == HandOver::Gate),
         claims: 0,
         lowered: false,
         sealed: None,

@@ -35,6 +35,7 @@ pub fn who_signs(
         (Phase::Active(_), Some(State::Passed | State::Ahead | State::Activating | State::NotActivated)) => {
             NO_SIGNER.into()
         }
+        (_, Some(State::SignsOn)) => format!("Member {member} signs."),
         _ => perhaps,
     }
 }

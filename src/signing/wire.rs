@@ -4,12 +4,14 @@ use std::{borrow::Cow, sync::Arc};
 
 use mainstay_resources::{
     CarriedFile, ProofKind, SigningCarried, SigningHandover, SigningHolder, SigningIdentityStatus, SigningPhase,
-    SigningProof, SigningTiming,
+    SigningProof, SigningRenewal, SigningTiming, TrustedValidator,
 };
 
 use super::{
     Activation, Boot, Carried, Epoch, HandOver, Height, Holder, LaunchedSigner, Phase, Pod, Proof, Record, Term,
-    Timing, key_set::is_bls_key,
+    Timing,
+    key_set::is_bls_key,
+    renewal::{Renewal, TrustedValidators, Validator},
 };
 
 /// Why a status is not a valid record.
@@ -64,6 +66,7 @@ impl From<&Record> for SigningIdentityStatus {
             proof: proof.map(proven),
             floor: written(record.floor.0),
             ceiling: written(record.ceiling.0),
+            renewal: record.renewal.as_ref().map(renewal_out),
             claims: i64::from(record.claims),
             lowered: record.lowered,
             sealed: record.sealed.map(|height| written(height.0)),
@@ -82,6 +85,33 @@ impl From<LaunchedSigner> for SigningHandover {
             LaunchedSigner::Identity => Self::SolanaIdentity,
         }
     }
+}
+
+fn renewal_out(Renewal { heights, trusted }: &Renewal) -> SigningRenewal {
+    let validator = |one: &Validator| TrustedValidator {
+        key: base16ct::lower::encode_string(&one.key),
+        power: written(one.power),
+    };
+    SigningRenewal {
+        heights: written(*heights),
+        trusted_height: written(trusted.height.0),
+        trusted_validators: trusted.validators.iter().map(validator).collect(),
+    }
+}
+
+fn renewal_in(of: &SigningRenewal) -> Result<Renewal, Unreadable> {
+    let validator = |one: &TrustedValidator| {
+        let key = base16ct::lower::decode_vec(&one.key).ok().and_then(|key| key.try_into().ok());
+        let Some(key) = key else {
+            return wrong("renewal.trustedValidators", "has a key that is not 64 hexadecimal digits");
+        };
+        Ok(Validator { key, power: read("renewal.trustedValidators", one.power)? })
+    };
+    let trusted = TrustedValidators {
+        height: Height(read("renewal.trustedHeight", of.trusted_height)?),
+        validators: of.trusted_validators.iter().map(validator).collect::<Result<_, _>>()?,
+    };
+    Ok(Renewal { heights: read("renewal.heights", of.heights)?, trusted })
 }
 
 fn carried_out(carried: &Carried) -> SigningCarried {
@@ -116,6 +146,7 @@ fn proven(proof: &Proof) -> SigningProof {
     let (kind, pod) = match proof {
         Proof::SignerRefuses => (ProofKind::SignerRefuses, None),
         Proof::WindowFrozen => (ProofKind::WindowFrozen, None),
+        Proof::AbsentFromCommits => (ProofKind::AbsentFromCommits, None),
         Proof::KubeletConfirmed(pod) => (ProofKind::KubeletConfirmed, Some(pod)),
         Proof::NodeOff(pod) => (ProofKind::NodeOff, Some(pod)),
         Proof::JobSucceeded => (ProofKind::JobSucceeded, None),
@@ -153,6 +184,7 @@ impl TryFrom<&SigningIdentityStatus> for Record {
             phase: phase(status)?,
             floor,
             ceiling,
+            renewal: status.renewal.as_ref().map(renewal_in).transpose()?,
             claims,
             lowered: status.lowered,
             sealed,
@@ -234,6 +266,7 @@ fn proof(of: &SigningProof) -> Result<Proof, Unreadable> {
     match (of.kind, &of.pod) {
         (ProofKind::SignerRefuses, None) => Ok(Proof::SignerRefuses),
         (ProofKind::WindowFrozen, None) => Ok(Proof::WindowFrozen),
+        (ProofKind::AbsentFromCommits, None) => Ok(Proof::AbsentFromCommits),
         (ProofKind::KubeletConfirmed, Some(of)) => Ok(Proof::KubeletConfirmed(pod(of))),
         (ProofKind::NodeOff, Some(of)) => Ok(Proof::NodeOff(pod(of))),
         (ProofKind::JobSucceeded, None) => Ok(Proof::JobSucceeded),
@@ -258,6 +291,9 @@ mod tests {
         let files = vec![("tower.bin".to_owned(), vec![0, 1, 255])];
         let carried = Carried { epoch: Epoch(3), member: "a".into(), files };
         let mut all = vec![fenced.clone(), Record { carried: Some(Arc::new(carried)), ..fenced.clone() }];
+        let validators = [Validator { key: [0xab; 32], power: 7 }].into();
+        let renewal = Renewal { heights: 4, trusted: TrustedValidators { height: Height(90), validators } };
+        all.push(Record { renewal: Some(renewal), ..fenced.clone() });
         all.push(Record {
             additional_keys: Arc::new(["ab".repeat(48), "cd".repeat(48)].into()),
             ..fenced.clone()
@@ -279,6 +315,7 @@ mod tests {
             Proof::KubeletConfirmed(Arc::clone(&pod)),
             Proof::NodeOff(pod),
             Proof::WindowFrozen,
+            Proof::AbsentFromCommits,
             Proof::JobSucceeded,
         ];
         for proof in proofs {

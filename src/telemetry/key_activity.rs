@@ -28,6 +28,8 @@ const LONG: Duration = Duration::from_secs(20);
 const RECENT: (u64, u64) = (100, 1_000);
 /// A running validator may be absent from a commit or two.
 const COMMIT_SPAN: u64 = 3;
+/// The odds against a running validator being absent from all commits of a span, and the longest span.
+const ODDS: (u64, u64) = (1_000_000, 30);
 /// A minute of Solana's slots.
 const VOTE_SPAN: u64 = 150;
 
@@ -137,12 +139,21 @@ async fn read_commits(client: &Client, base: &str, query: Query<'_>) -> Option<A
     for height in wanted.max(earliest)..head {
         let Some(commit) = commit_at(client, base, height).await else { return Some(activity) };
         activity.read_through = height;
+        activity.span = activity.span.max(choose_span(commit.absent.saturating_sub(1), commit.voted.len()));
         activity.signature = commit.voted.contains(&address).then_some(height);
         if activity.signature.is_some() || (began.elapsed() > SHORT && height + 1 < head) {
             return Some(activity);
         }
     }
     Some(Activity { read_through: head.saturating_sub(1), is_complete: true, ..activity })
+}
+
+/// Within how many commits a running validator shows, if it is left out as often as the others of this commit. Some chains
+/// close a commit at two thirds of the votes.
+fn choose_span(absent: usize, voted: usize) -> u64 {
+    let (absent, all) = (absent as u64, (absent + voted).max(1) as u64);
+    let chances = std::iter::successors(Some(ODDS.0), |chance| Some(chance * absent / all));
+    (0..ODDS.1).zip(chances).find(|(_, chance)| *chance == 0).map_or(ODDS.1, |(span, _)| span)
 }
 
 async fn read_votes(session: &Session<'_>, query: Query<'_>) -> Option<Activity> {
@@ -156,4 +167,17 @@ async fn read_votes(session: &Session<'_>, query: Query<'_>) -> Option<Activity>
     let votes = accounts.all().filter(|account| account.identity == identity).map(|account| account.last_vote);
     let signature = votes.max().filter(|slot| *slot > query.since);
     Some(Activity { head, read_through: head, is_complete: true, signature, span: VOTE_SPAN })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn span_grows_with_the_share_of_absent_votes() {
+        assert_eq!(
+            [(0, 4), (1, 149), (8, 142), (49, 101), (9, 0)].map(|(absent, voted)| choose_span(absent, voted)),
+            [1, 3, 5, 12, 30]
+        );
+    }
 }

@@ -45,7 +45,7 @@ pub struct Spec {
     #[arg(long)]
     chain_id: Option<String>,
     /// Milliseconds between blocks.
-    #[arg(long, default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
+    #[arg(long, overrides_with = "block_time", default_value_t = 1000, value_parser = clap::value_parser!(u32).range(1..))]
     pub block_time: u32,
 }
 

@@ -77,23 +77,26 @@ spec:
       variables.open && (variables.byGate || variables.byLauncher && variables.boot == "" && variables.was.claims == 0) && variables.nextBoot != '' && !variables.sameBoot &&
       variables.will.claims == variables.was.claims + 1 && !variables.will.lowered &&
       variables.will.ceiling == variables.was.ceiling && !has(variables.will.sealed)
+  # Commits take a signer above the ceiling, so that it is any number of heights ahead at its next write.
+  - name: renews
+    expression: has(variables.was.renewal) && variables.was.renewal.heights > 0
   - name: raises
     expression: >-
       variables.byGate && variables.claimed && variables.open && variables.sameBoot && variables.will.claims == variables.was.claims &&
       !variables.was.lowered && !variables.will.lowered && !has(variables.will.sealed) &&
       variables.will.ceiling > variables.was.ceiling &&
-      variables.will.ceiling - variables.was.ceiling <= object.spec.window * 51
+      (variables.renews || variables.will.ceiling - variables.was.ceiling <= object.spec.window * 51)
   - name: lowers
     expression: >-
       variables.byGate && variables.claimed && variables.open && variables.sameBoot && variables.will.claims == variables.was.claims &&
       variables.will.lowered && !has(variables.will.sealed) &&
-      variables.will.ceiling <= variables.was.ceiling && variables.will.ceiling >= variables.was.floor
+      (variables.renews || variables.will.ceiling <= variables.was.ceiling) && variables.will.ceiling >= variables.was.floor
   - name: seals
     expression: >-
       !has(variables.was.sealed) && variables.sameBoot && variables.claimed && variables.was.phase in ['Active', 'Revoking'] &&
       variables.will.claims == variables.was.claims && variables.will.lowered == variables.was.lowered &&
       variables.will.ceiling == variables.was.ceiling && has(variables.will.sealed) &&
-      variables.will.sealed >= variables.was.floor && variables.will.sealed <= variables.was.ceiling
+      variables.will.sealed >= variables.was.floor && (variables.renews || variables.will.sealed <= variables.was.ceiling)
   # Signing state that is handed over with the key is written when its term is sealed; otherwise it stays unchanged.
   - name: carries
     expression: >-
@@ -134,6 +137,8 @@ spec:
         variables.will.holder.node == variables.was.holder.node) &&
       has(variables.will.additionalKeys) == has(variables.was.additionalKeys) &&
       (!has(variables.will.additionalKeys) || variables.will.additionalKeys == variables.was.additionalKeys) &&
+      has(variables.will.renewal) == has(variables.was.renewal) &&
+      (!has(variables.will.renewal) || variables.will.renewal == variables.was.renewal) &&
       has(variables.will.timing) == has(variables.was.timing) &&
       (!has(variables.will.timing) || variables.will.timing == variables.was.timing) &&
       has(variables.will.blocked) == has(variables.was.blocked) &&

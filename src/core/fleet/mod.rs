@@ -124,6 +124,7 @@ pub use replicas::{Replicas, assign_replicas};
 pub use rollouts::{TEMPLATES_EVERY, Template};
 pub use signatures::{
     CommitRequest, Votes,
+    pulse::Beat,
     vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
 };
 pub use watched::Watched;

@@ -17,6 +17,7 @@ use crate::{
 };
 
 pub(super) mod counted;
+pub(super) mod pulse;
 mod usual_absence;
 pub(super) mod vote_accounts;
 
@@ -72,6 +73,7 @@ pub(super) struct Signatures {
     term_began: Option<u64>,
     /// When this process learned of the term.
     pub term_seen_at: Mono,
+    pulse: pulse::Pulse,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -217,6 +219,7 @@ impl Signatures {
     /// Whether the active signer has refused this block for its own safety. No member is at fault for that.
     fn is_unreserved(&self, votes: &Votes) -> bool {
         self.group.as_ref().and_then(|group| group.last_reserved).is_some_and(|last| votes.height > last)
+            && !self.pulse.is_silent()
             && !self.keys.values().any(|key| votes.voted.contains(&key.address))
     }
 
@@ -417,7 +420,7 @@ impl Fleet {
             // A term that is older than this process has had its time since its floor.
             let began = if signatures.group.is_some() { signatures.height() } else { 1 };
             signatures.await_first_signature(group.as_ref().map(|_| began));
-            signatures.term_seen_at = now;
+            (signatures.term_seen_at, signatures.pulse) = (now, pulse::Pulse::default());
         }
         signatures.group = group;
     }
@@ -443,17 +446,26 @@ impl Fleet {
             return Vec::new();
         };
         let (signatures, block_time) = (&entry.signatures, self.block_time(&entry.policy));
-        // After a first miss or the switch of a rollout, the next commits are read as soon as they exist.
+        // After a first miss, a silence of the signer or the switch of a rollout, the next commits are read as soon as they exist.
         let is_in_doubt = signatures.fresh(block_time, now).is_some()
             && (signatures.keys.values().any(|key| (1..LONGEST_BLOCK).contains(&key.unsigned_for))
+                || signatures.pulse.has_failed()
                 || (signatures.term_began.is_some() && signatures.follows_planned_switch()));
         if !is_in_doubt && signatures.newest.is_some_and(|newest| now.since(newest.read_at) < READ_EVERY) {
             return Vec::new();
         }
-        let (highest, nodes) = self.observers(entry, now);
+        let (highest, mut nodes) = self.observers(entry, now);
+        let silent = signatures
+            .group
+            .as_ref()
+            .and_then(|group| group.signer.as_ref())
+            .filter(|_| signatures.pulse.has_failed());
+        nodes.retain(|(_, node)| !matches!(node, Observer::Own(pod, ..) if Some(&pod.uid) == silent));
         // A test network may start over.
-        let next =
-            signatures.newest.filter(|newest| newest.height <= highest).map_or(1, |newest| newest.height + 1);
+        let next = signatures
+            .newest
+            .filter(|newest| newest.height <= highest + spread(block_time))
+            .map_or(1, |newest| newest.height + 1);
         // The votes for the newest block are complete only in the next one.
         let due = nodes
             .into_iter()

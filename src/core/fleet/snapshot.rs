@@ -104,7 +104,7 @@ impl Fleet {
             new_targets: entry.sizes.grown(entry.since, now),
             results: crate::snapshot::Results::new(),
             limited_policies: self.list_limited_policies(entry, journal),
-            group: entry.signatures.group.clone(),
+            group: entry.signatures.view_group(),
             peers: self.find_peers(&entry.policy),
             replicas_reset: None,
             rollout: self.find_rollout(entry, journal, at),

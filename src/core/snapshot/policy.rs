@@ -95,11 +95,14 @@ pub struct GroupView {
     pub signer: Option<String>,
     pub epoch: i64,
     pub has_ready_standby: bool,
+    /// Whether the node of the active signer has just stopped answering. Only a snapshot has this.
+    pub is_signer_silent: bool,
     /// Whether a rollout has begun this term, so that its signer is expected to sign at once.
     pub follows_planned_switch: bool,
     /// The active signer signs only above this height. It rises within a term if its process is killed.
     pub floor: u64,
-    /// While the API server is away: the last height that the active signer is known to have reserved. It signs none above.
+    /// While the API server is away: the last height that the active signer is known to have reserved. Above it, it
+    /// signs only while commits renew its heights.
     pub last_reserved: Option<u64>,
 }
 

@@ -327,7 +327,7 @@ impl<'a> Group<'a> {
         let mut notes: Vec<_> = services.collect();
         if self.validator.software == Software::CometBft {
             if self.allowed_misses.is_none() {
-                notes.push("the chain's limit for jail is unknown: keep the window below a tenth of the blocks that a validator may miss".into());
+                notes.push("the chain's limit for jail is unknown: if the group reports `Renewing: False`, keep the window below a tenth of the blocks that a validator may miss".into());
             }
             notes.push("genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());
             notes.push("each member makes its own node id: add it to private_peer_ids of your sentries".into());

@@ -42,5 +42,5 @@ pub fn find_delay<'a>(
 /// For `spec.window` of an identity. A restart ends a hang in about three minutes.
 pub fn find_long_window(window: i64, block_time: Option<Duration>) -> Option<String> {
     let minutes = block_time?.as_millis().saturating_mul(window.try_into().ok()?) / 60_000;
-    (minutes >= 5).then(|| format!("a failover away from a signer that hangs takes up to {minutes} minutes, which is slower than a restart: lower it, unless the API server may be away for that long"))
+    (minutes >= 5).then(|| format!("where commits do not renew its heights, a failover away from a signer that hangs takes up to {minutes} minutes, which is slower than a restart: lower it, unless the API server may be away for that long"))
 }

@@ -49,6 +49,12 @@ pub fn list(ctx: &Context, chain: &NetworkPlan, namespace: &str, members: &[&Pod
     nodes
 }
 
+/// Whether the URL of a node has this address of a pod.
+pub fn is_at(base: &str, address: &str) -> bool {
+    base.parse::<http::Uri>()
+        .is_ok_and(|url| url.host().is_some_and(|host| host.trim_matches(['[', ']']) == address))
+}
+
 /// Where its policy polls it.
 pub fn watched_url(ctx: &Context, watched: &ChainPod<'_>) -> Option<String> {
     let (port, path) = watched.api()?;

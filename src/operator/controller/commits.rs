@@ -3,10 +3,11 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{CommitRequest, KeyRequest, LIVENESS_EVERY, Observer, Votes},
+    fleet::{Beat, CommitRequest, KeyRequest, LIVENESS_EVERY, Observer, Votes},
     policy::{Key, Policy},
     snapshot::GroupView,
 };
+use mainstay_net::{BODY_CAP, Deadline, Failure};
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
 use mainstay_telemetry::{BeaconReader, Endpoint, VoteReader, cometbft, leader_slots};
 
@@ -71,6 +72,7 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
                             .find_planned_switch()
                             .is_some_and(|ended| Some(ended + 1) == status.epoch)
                 }),
+            is_signer_silent: false,
             has_ready_standby: status.members.iter().any(|member| member.fit && !holds(&member)),
         }
     });
@@ -81,6 +83,7 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
 pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
     tokio::join!(
         watch_commits(&ctx, &policy),
+        watch_pulse(&ctx, &policy),
         watch_vote_accounts(&ctx, &policy),
         watch_liveness(&ctx, &policy),
         watch_proposals(&ctx, &policy),
@@ -90,7 +93,8 @@ pub(super) async fn watch(ctx: Arc<Context>, policy: Key) {
 
 async fn watch_commits(ctx: &Context, policy: &Key) {
     loop {
-        tokio::time::sleep(EVERY).await;
+        let pause = if ctx.fleet().awaits_first_miss(policy) { EVERY / 4 } else { EVERY };
+        tokio::time::sleep(pause).await;
         for query in commit_queries(ctx, policy) {
             let Some(commit) = ctx.known.commits.read(&ctx.probes, &query, ctx.clock.mono()).await else {
                 continue;
@@ -103,6 +107,29 @@ async fn watch_commits(ctx: &Context, policy: &Key) {
             }
             break;
         }
+    }
+}
+
+/// `/health` takes no lock, so a node that is only busy answers it (`CometBFT` 0.38, `rpc/core/health.go`).
+async fn watch_pulse(ctx: &Context, policy: &Key) {
+    loop {
+        let request = ctx.fleet().pulse_request(policy).and_then(|(uid, node, pause)| {
+            Some((uid.to_owned(), base_url(ctx, &node)?, Duration::from_millis(pause)))
+        });
+        let Some((uid, base, pause)) = request.filter(|_| ctx.alerts()) else {
+            tokio::time::sleep(EVERY).await;
+            continue;
+        };
+        let next = tokio::time::Instant::now() + pause;
+        let answer = ctx.probes.get(&format!("{base}/health"), Deadline::within(EVERY), BODY_CAP).await;
+        let beat = match answer {
+            Err(Failure::Refused) => Beat::Closed,
+            Err(Failure::Silent { .. }) => Beat::Unanswered,
+            _ => Beat::Answered,
+        };
+        let touched = ctx.fleet().file_pulse(policy, &uid, beat);
+        wake(ctx, touched);
+        tokio::time::sleep_until(next).await;
     }
 }
 

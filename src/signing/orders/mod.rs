@@ -83,6 +83,11 @@ pub fn fate(record: Option<&Record>, order: &Order) -> Reply {
             Phase::Revoking { .. } | Phase::Fenced(_) => late(order.epoch, epoch),
         },
         Kind::Release(uid) if order.epoch == epoch => match &record.phase {
+            Phase::Revoking { .. } if record.renewed_heights() > 0 => Reply::Refused(format!(
+                "{}. The failover goes on by itself when commits lack the key. If the pod has stopped for good and no such \
+                 commits can come, use `mainstay adopt --pod`",
+                stands(record)
+            )),
             Phase::Revoking { holder, .. } if holder.pod.uid == *uid => {
                 Reply::Take(Event::Released { epoch, uid: uid.clone() })
             }
@@ -99,6 +104,15 @@ pub fn fate(record: Option<&Record>, order: &Order) -> Reply {
 pub fn stands(record: &Record) -> String {
     let (epoch, bound) = (record.term.epoch.0, record.bound().0);
     match &record.phase {
+        Phase::Active(Holder { pod, .. }) | Phase::Revoking { holder: Holder { pod, .. }, .. }
+            if record.needs_absence() =>
+        {
+            let phase = if matches!(record.phase, Phase::Active(_)) { "Active" } else { "Revoking" };
+            format!(
+                "signing term {epoch} is {phase}, and {} (pod {}) signs up to height {bound}, and above it while commits have its signatures",
+                pod.member, pod.uid
+            )
+        }
         Phase::Active(Holder { pod, .. }) => {
             format!(
                 "signing term {epoch} is Active, and {} (pod {}) signs up to height {bound}",

@@ -1,6 +1,6 @@
 //! What a remote signer answers its node: immediately, and only from its own state.
 
-use super::{Content, Entry, Gate, Hrs, Limits, Step};
+use super::{Content, Entry, Gate, Hrs, Limits, Part, Step};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Request {
@@ -93,6 +93,9 @@ pub fn decide(gate: &Gate, request: &Request, limits: &Limits) -> (Gate, Answer)
 fn sign(gate: &Gate, ask: &Ask, limits: &Limits) -> Result<Option<Entry>, Refusal> {
     if gate.disk.locked_out.is_some() {
         return Err(Refusal::Latched);
+    }
+    if matches!(gate.part, Part::AwaitingAbsence(_)) {
+        return Err(Refusal::BelowWindow);
     }
     let hold = gate.hold().ok_or(Refusal::NotHolder)?;
     if gate.is_silent(hold.term) {

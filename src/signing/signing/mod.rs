@@ -1,9 +1,9 @@
 //! What a remote signer signs, and what it writes into the record. Pure: `src/signer` has the socket, the key, the disk and
 //! the client.
 //!
-//! A signer needs no clock, no lease and no view of the chain. It signs only above `start` and up to `ceiling`: `start` is
-//! the ceiling in the record that its own claim wrote, so no earlier process of the signing term can have signed above it;
-//! `ceiling` was confirmed by the API server, so the floor of the next term is no lower.
+//! A signer needs no clock. It signs only above `start` and up to `ceiling`. `start` is the ceiling in the record that its own
+//! claim wrote, or the end of an absence from commits above that, so no earlier process of the signing term can sign above it.
+//! `ceiling` was confirmed by the API server or [renewed](crate::renewal) by a commit, so the floor of the next term is no lower.
 
 mod decide;
 mod launch;

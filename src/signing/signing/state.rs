@@ -34,7 +34,11 @@ pub enum Part {
         term: Term,
         /// The number of claims before its own.
         claims: u32,
+        /// Whether commits may have taken an earlier process above the ceiling.
+        needs_absence: bool,
     },
+    /// It has claimed the term, and does not know yet where an earlier process ends. So it can neither sign nor seal.
+    AwaitingAbsence(Hold),
     /// It is the active signer.
     Holding(Hold),
     /// It has lost this term, and does not claim it again.
@@ -49,6 +53,8 @@ pub struct Hold {
     pub start: Height,
     /// No other term can sign from `start` up to it.
     pub ceiling: Height,
+    /// How far a commit with its own signature raises `ceiling`, as the record has confirmed.
+    pub renewed_heights: u64,
 }
 
 /// What is stored on the volume. It may be lost or rolled back, so it can only cause refusals, never a signature.
@@ -131,7 +137,7 @@ pub enum Lockout {
 /// The limits of a signer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Limits {
-    /// How many heights it owns ahead of the chain.
+    /// How many heights it reserves ahead of the chain.
     pub window: u64,
     /// A height that is further above the ceiling is invalid: it would be reserved for ever.
     pub jump: u64,
@@ -148,7 +154,7 @@ impl Gate {
     pub const fn hold(&self) -> Option<Hold> {
         match self.part {
             Part::Holding(hold) => Some(hold),
-            Part::Idle | Part::Bidding { .. } | Part::Done(_) => None,
+            Part::Idle | Part::Bidding { .. } | Part::AwaitingAbsence(_) | Part::Done(_) => None,
         }
     }
 

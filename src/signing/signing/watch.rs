@@ -1,7 +1,7 @@
 //! How a remote signer reacts to the record, and what it writes into it.
 
 use super::{Gate, Hold, Known, Limits, Lockout, Part};
-use crate::{HandOver, Height, Phase, Record, Shut};
+use crate::{HandOver, Height, Phase, Record, Shut, renewal::Absence};
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
@@ -12,6 +12,9 @@ pub enum Event {
         /// The highest height that the node has requested, without invalid requests.
         asked: Height,
     },
+    /// The canonical commit of this height has the key. This must be true, as must the next: safety depends on both.
+    Committed(Height),
+    Absent(Absence),
     /// The process is shutting down gracefully.
     Stop,
     /// The chain has a signature of the key above the floor that this signer did not make.
@@ -44,6 +47,22 @@ pub fn step(gate: &Gate, event: &Event, limits: &Limits) -> (Gate, Vec<Act>) {
             }
             acts.extend(put.map(Act::Put));
         }
+        Event::Committed(height) => {
+            // Above its last signature, the key in a commit is that of a successor.
+            if let Some(hold) =
+                gate.hold().filter(|hold| hold.start < *height && *height <= gate.signed_at_most(hold))
+            {
+                let ceiling = hold.ceiling.max(height.plus(hold.renewed_heights));
+                next.part = Part::Holding(Hold { ceiling, ..hold });
+            }
+        }
+        Event::Absent(absence) => {
+            if let Part::AwaitingAbsence(hold) = gate.part
+                && absence.ends(hold.ceiling, hold.renewed_heights)
+            {
+                next.part = Part::Holding(Hold { start: absence.through, ceiling: absence.through, ..hold });
+            }
+        }
         Event::Stop => next.stopping = true,
         Event::ForeignSignature if next.disk.locked_out.is_none() => {
             next.disk.locked_out = Some(Lockout::Foreign);
@@ -75,19 +94,31 @@ fn part(gate: &Gate, record: &Record) -> Part {
     if gate.disk.locked_out == Some(Lockout::Restored) {
         return Part::Done(term);
     }
+    let renewed_heights = record.renewed_heights();
     match gate.part {
         Part::Holding(hold) if hold.term == term && is_mine(gate, record) => {
-            Part::Holding(Hold { ceiling: hold.ceiling.max(record.ceiling), ..hold })
+            Part::Holding(Hold { ceiling: hold.ceiling.max(record.ceiling), renewed_heights, ..hold })
         }
+        Part::AwaitingAbsence(hold) if hold.term == term && is_mine(gate, record) => gate.part,
         // The ceiling that its own claim wrote: no other process raises it from there.
-        Part::Bidding { term: of, claims } if of == term && is_mine(gate, record) && record.claims > claims => {
-            Part::Holding(Hold { term, start: record.ceiling, ceiling: record.ceiling })
+        Part::Bidding { term: of, claims, needs_absence }
+            if of == term && is_mine(gate, record) && record.claims > claims =>
+        {
+            let hold = Hold { term, start: record.ceiling, ceiling: record.ceiling, renewed_heights };
+            if needs_absence { Part::AwaitingAbsence(hold) } else { Part::Holding(hold) }
         }
-        Part::Bidding { term: of, claims } if of == term && record.claims == claims => gate.part,
-        Part::Bidding { term: of, .. } | Part::Holding(Hold { term: of, .. }) | Part::Done(of) if of == term => {
+        Part::Bidding { term: of, claims, .. } if of == term && record.claims == claims => gate.part,
+        Part::Bidding { term: of, .. }
+        | Part::AwaitingAbsence(Hold { term: of, .. })
+        | Part::Holding(Hold { term: of, .. })
+        | Part::Done(of)
+            if of == term =>
+        {
             Part::Done(term)
         }
-        Part::Idle | Part::Bidding { .. } | Part::Holding(_) | Part::Done(_) => Part::Idle,
+        Part::Idle | Part::Bidding { .. } | Part::AwaitingAbsence(_) | Part::Holding(_) | Part::Done(_) => {
+            Part::Idle
+        }
     }
 }
 
@@ -133,7 +164,9 @@ fn own(gate: &mut Gate, record: &Record, asked: Height, limits: &Limits, next: &
         }
         (Phase::Active(_), Some(hold)) => next.ceiling = raised(&hold, asked, limits).unwrap_or(record.ceiling),
         (Phase::Active(holder), None) if may_claim(gate, record) && holder.pod.uid == gate.me.pod.uid => {
-            gate.part = Part::Bidding { term: record.term, claims: record.claims };
+            // Only a claim that is based on the version which it has seen last can still be accepted.
+            let needs_absence = record.needs_absence();
+            gate.part = Part::Bidding { term: record.term, claims: record.claims, needs_absence };
             let mut holder = holder.clone();
             holder.boot = Some(gate.me.boot);
             next.phase = Phase::Active(holder);
@@ -153,13 +186,15 @@ fn seal(gate: &mut Gate, hold: &Hold, next: &mut Record) {
 
 fn may_claim(gate: &Gate, record: &Record) -> bool {
     let shut = gate.stopping || record.shut.is_some() || gate.disk.locked_out.is_some();
-    !shut && !matches!(gate.part, Part::Done(_))
+    !shut && !matches!(gate.part, Part::Done(_) | Part::AwaitingAbsence(_))
 }
 
 /// The next ceiling, once less than half of the window is left above the requested height.
 fn raised(hold: &Hold, asked: Height, limits: &Limits) -> Option<Height> {
     let sensible = asked <= hold.ceiling.plus(limits.jump) && asked <= limits.reach;
-    let near = asked.plus(limits.window / 2) >= hold.ceiling;
+    // Commits leave a sound signer exactly half of the shortest renewal, and it should then write nothing.
+    let window = limits.window.saturating_sub(u64::from(hold.renewed_heights > 0));
+    let near = asked.plus(window / 2) >= hold.ceiling;
     let next = asked.plus(limits.window);
     (sensible && near && next > hold.ceiling).then_some(next)
 }

@@ -27,6 +27,9 @@ pub struct SiteReport {
     /// The site of each member, by its own group.
     pub sites: BTreeMap<String, String>,
     pub has_emergency_stop: bool,
+    /// The fingerprint of the chain's validators by its own nodes, if its signers can verify commits.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub validators: Option<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +58,7 @@ impl SiteReport {
             wanted: None,
             sites: list_sites(all),
             has_emergency_stop: false,
+            validators: None,
             key_elsewhere: seen.key_elsewhere.clone(),
         }
     }

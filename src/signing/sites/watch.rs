@@ -6,7 +6,7 @@ use mainstay_resources::FailoverMember;
 
 use super::{FailingSigner, OtherSites, REPORT_EVERY, SiteReport};
 use crate::{
-    Height, HolderPod, Observed, Phase, Pod, Record, SEAL_WITHIN, Share, Term,
+    Height, HolderPod, Observed, Phase, Pod, RecentCommits, Record, SEAL_WITHIN, Share, Term,
     candidates::Candidate,
     key_check::KeyCheck,
     orders::queue::{self, Wanted},
@@ -14,6 +14,8 @@ use crate::{
 
 /// Longer than a change of the leader.
 const SILENT_AFTER: u64 = 4 * REPORT_EVERY;
+/// A report that is older has not come in time.
+const LATE_AFTER: u64 = REPORT_EVERY + 2_000;
 /// So many blocks show that the chain has not halted.
 const BLOCKS: u64 = 2;
 
@@ -72,6 +74,25 @@ impl SiteWatch {
         self.find_current(site).is_some_and(|report| report.group_uid != group_uid)
     }
 
+    /// Whether the active signer is at another site, whose report has not come in time.
+    pub fn is_late(&self, signer: &Pod, own: OwnSite<'_>) -> bool {
+        self.find_site(signer, own).is_some_and(|site| {
+            site != own.name
+                && self.reports.get(site).is_none_or(|last| self.read_at - last.changed_at >= LATE_AFTER)
+        })
+    }
+
+    /// How many other sites there are, if the nodes of each show the validators with this fingerprint.
+    pub fn count_confirmations(&self, fingerprint: &str, own: OwnSite<'_>) -> Option<usize> {
+        let others =
+            own.members.iter().filter_map(|member| member.site.as_deref()).filter(|site| *site != own.name);
+        let others: std::collections::BTreeSet<_> = others.collect();
+        let confirms = |site: &&str| {
+            self.find_current(site).is_some_and(|report| report.validators.as_deref() == Some(fingerprint))
+        };
+        others.iter().all(confirms).then_some(others.len())
+    }
+
     fn find_current(&self, site: &str) -> Option<&SiteReport> {
         self.reports
             .get(site)
@@ -113,10 +134,14 @@ impl SiteWatch {
                         // A person is at work there.
                         let (site_is_silent, is_stopped) =
                             (report.is_none(), report.is_some_and(|report| report.has_emergency_stop));
+                        // Commits that lack the key, from a site whose report is late, need no further wait.
+                        let is_lost = matches!(seen.commits, RecentCommits::Absent(absence) if absence.ends(record.ceiling, record.renewed_heights()))
+                            && self.is_late(&holder.pod, own);
                         sites.failing_signer = self
                             .measure_failure(seen, &record, own)
+                            .or(is_lost.then_some(0))
                             .filter(|_| !is_stopped)
-                            .map(|lasted| FailingSigner { lasted, site_is_silent });
+                            .map(|lasted| FailingSigner { lasted, site_is_silent: site_is_silent || is_lost });
                     }
                 }
                 // A site whose node answers may know the voting power, and then no person is needed.
@@ -167,8 +192,9 @@ impl SiteWatch {
 
     fn measure_failure(&mut self, seen: &Observed, record: &Record, own: OwnSite<'_>) -> Option<u64> {
         let head = seen.head?;
-        // A signer raises its ceiling when half of the window is left.
-        let fails = own.is_on_chain == Some(false) || head.plus(seen.window / 3) >= record.ceiling;
+        // Unless commits renew its heights, a signer raises its ceiling when half of the window is left.
+        let runs_out = record.renewed_heights() == 0 && head.plus(seen.window / 3) >= record.ceiling;
+        let fails = own.is_on_chain == Some(false) || runs_out;
         let known = self.failing_since.filter(|(term, ..)| *term == record.term);
         self.failing_since = fails.then(|| known.unwrap_or((record.term, self.read_at, head)));
         let (_, since, first_head) = self.failing_since?;

@@ -20,7 +20,7 @@ pub struct Chain {
     validators: usize,
 }
 
-/// Starts the `StatefulSets` `val` and `full` in a namespace. A block takes two seconds.
+/// Starts the `StatefulSets` `val` and `full` in a namespace. A block takes two seconds, unless `more` says otherwise.
 pub fn start_nodes(namespace: &str, kind: &str, validators: usize, full_nodes: usize, more: &[&str]) {
     let counts = [format!("--validators={validators}"), format!("--full-nodes={full_nodes}")];
     let up =

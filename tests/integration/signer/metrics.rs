@@ -110,7 +110,7 @@ fn assert_documented(page: &str) {
     let documentation = include_str!("../../../docs/failover/signer.md");
     let names: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("# TYPE mainstay_gate_")).collect();
     // All 16 have a value by now; metrics without one are omitted.
-    assert_eq!(names.len(), 16, "{page}");
+    assert_eq!(names.len(), 17, "{page}");
     for name in names {
         let (name, kind) = name.split_once(' ').unwrap();
         let name = if kind == "counter" { format!("{name}_total") } else { name.to_owned() };

@@ -5,11 +5,14 @@
 //! Each mutation breaks one rule of the protocol and expects a counterexample. Without them, a model that detects nothing
 //! would pass, too.
 
+mod commits;
 mod launcher;
 mod mutations;
 mod randomized;
 mod recovery;
+mod renewal;
 mod sites;
+mod standby_grants;
 mod state;
 mod system;
 mod transitions;

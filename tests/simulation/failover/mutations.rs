@@ -3,6 +3,7 @@
 
 use mainstay_signing::{
     Boot, Event, Height, Holder, Phase, Record,
+    renewal::Absence,
     signing::{self, Act, Answer, Ask, Entry, Gate, Hold, Limits, Part, Refusal, Request},
     step,
 };
@@ -58,6 +59,30 @@ pub enum Mutation {
     AdoptsAfterAPodThatRuns,
     /// The identity is adopted without naming the pod that has stopped, and it was another one.
     AdoptsAfterAnyPod,
+    /// A signer's node can forge a commit with the key.
+    BelievesAnyCommit,
+    /// A node can forge commits without the key.
+    BelievesAnyAbsence,
+    /// The key in a commit renews a signer's heights, whichever process has signed there.
+    RenewsByAnySignature,
+    /// A commit renews one height, also if the record has no renewal.
+    RenewsUnrecorded,
+    /// A shorter renewal takes effect in a term that was claimed.
+    ShortensTheRenewal,
+    AcceptsAShortAbsence,
+    /// An absence counts although heights above it are reserved: for the next term, and for the next process.
+    EndsTheTermBelowTheCeiling,
+    RestartsBelowTheCeiling,
+    /// The frozen ceiling is the floor, although commits renew.
+    IgnoresTheRenewal,
+    /// A process that follows a killed one signs above the ceiling at once.
+    RestartsWithoutAbsence,
+    /// It seals at the ceiling.
+    SealsWithoutAbsence,
+    /// The ceiling is the floor after a person has confirmed that the pod has stopped.
+    ReleasesARenewal,
+    /// The floor of an adoption is enough, although commits renew.
+    AdoptsWithoutAbsence,
 }
 
 /// How a signer reacts to a record.
@@ -73,6 +98,11 @@ impl Mutation {
         let mut signer = signer.clone();
         if self == Self::NeverLocksOut {
             signer.disk.known = None;
+        }
+        if let (Self::SealsWithoutAbsence, Part::AwaitingAbsence(hold), Phase::Revoking { .. }) =
+            (self, signer.part, &record.phase)
+        {
+            signer.part = Part::Holding(hold);
         }
         let signer = &signer;
         let event = signing::Event::Seen { record: self.shown(signer, record), asked };
@@ -110,7 +140,42 @@ impl Mutation {
         if let (None, Some(hold)) = (signer.hold(), next.hold()) {
             next.part = Part::Holding(self.begins(signer, record, hold));
         }
+        if let (Self::RestartsWithoutAbsence, Part::AwaitingAbsence(hold)) = (self, next.part) {
+            next.part = Part::Holding(hold);
+        }
         Seen { signer: next, acts, blind }
+    }
+
+    /// What a light client takes a true absence for, where a commit renews `heights`.
+    pub const fn shows(self, absence: Absence, heights: u64) -> Absence {
+        match self {
+            Self::BelievesAnyAbsence => Absence { commits: heights, ..absence },
+            Self::AcceptsAShortAbsence => Absence { commits: absence.commits + 1, ..absence },
+            _ => absence,
+        }
+    }
+
+    /// A signer is shown commits.
+    pub fn is_shown(self, signer: &Gate, event: &signing::Event, limits: &Limits) -> Gate {
+        let mut signer = signer.clone();
+        match (self, &mut signer.part, event) {
+            (Self::RenewsByAnySignature, Part::Holding(hold), signing::Event::Committed(height)) => {
+                hold.ceiling = hold.ceiling.max(height.plus(hold.renewed_heights));
+            }
+            (Self::RenewsUnrecorded, Part::Holding(hold), _) => hold.renewed_heights = hold.renewed_heights.max(1),
+            (Self::RestartsBelowTheCeiling, Part::AwaitingAbsence(hold), signing::Event::Absent(absence)) => {
+                hold.ceiling = hold.ceiling.min(absence.through);
+            }
+            _ => {}
+        }
+        let mut next = signing::step(&signer, event, limits).0;
+        // It would reserve what follows at once.
+        if let (Self::RestartsBelowTheCeiling, Part::Holding(hold), Part::AwaitingAbsence(before)) =
+            (self, &mut next.part, signer.part)
+        {
+            hold.ceiling = hold.ceiling.max(before.start);
+        }
+        next
     }
 
     /// The record that the signer is shown.
@@ -165,8 +230,12 @@ impl Mutation {
     /// Without boot ids a process need not claim the term.
     pub fn starts(self, signer: &mut Gate, record: &Record) {
         if self == Self::NoBootId {
-            signer.part =
-                Part::Holding(Hold { term: record.term, start: record.ceiling, ceiling: record.ceiling });
+            signer.part = Part::Holding(Hold {
+                term: record.term,
+                start: record.ceiling,
+                ceiling: record.ceiling,
+                renewed_heights: 0,
+            });
         }
     }
 
@@ -187,7 +256,12 @@ impl Mutation {
     }
 
     pub fn steps(self, record: &Record, event: Event, head: Height) -> Record {
-        self.operates(record, head, |shown| Some(step(shown, event)))
+        let drops_renewal = matches!(
+            (self, &event),
+            (Self::ReleasesARenewal, Event::Released { .. }) | (Self::AdoptsWithoutAbsence, Event::Adopted { .. })
+        );
+        let record = Record { renewal: record.renewal.clone().filter(|_| !drops_renewal), ..record.clone() };
+        self.operates(&record, head, |shown| Some(step(shown, event)))
     }
 
     /// An operator process decides.
@@ -202,8 +276,17 @@ impl Mutation {
         if self == Self::LocksOutOneSignerOnly {
             record.shut = None;
         }
+        let mut shown = record.clone();
+        match (self, &record.phase) {
+            (Self::IgnoresTheRenewal, Phase::Revoking { .. }) => shown.renewal = None,
+            (Self::ShortensTheRenewal, Phase::Active(_)) => shown.renewal.iter_mut().for_each(|of| of.heights = 0),
+            _ => {}
+        }
         let record = &record;
-        let mut next = decide(record).unwrap_or_else(|| record.clone());
+        let mut next = decide(&shown).unwrap_or_else(|| record.clone());
+        if next.trusted_height() <= record.trusted_height() && next.term == record.term {
+            next.renewal.clone_from(&record.renewal);
+        }
         if next.term == record.term {
             next.shut = next.shut.max(shut);
         }

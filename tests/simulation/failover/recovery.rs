@@ -2,6 +2,7 @@
 
 use mainstay_signing::{
     Event, Height, Phase, Share,
+    renewal::Absence,
     signing::{Ask, Content, Hrs, Step},
     step,
 };
@@ -28,6 +29,11 @@ pub fn signing_resumes(system: &System, state: &ModelState) -> bool {
     for _ in 0..4 {
         let event = match &state.record.phase {
             Phase::Active(_) => Event::Wanted { epoch: state.term().epoch },
+            // The chain goes on after the last height of the model.
+            _ if state.record.needs_absence() => {
+                let through = state.record.ceiling.max(Height(scope.heights + scope.renewal));
+                Event::Absent(Absence { through, commits: scope.renewal })
+            }
             Phase::Revoking { holder, blocked: Some(_) } => Event::AdoptedAfter {
                 epoch: state.term().epoch,
                 uid: holder.pod.uid.clone(),

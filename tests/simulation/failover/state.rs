@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use mainstay_signing::{
-    Activation, Boot, Epoch, HandOver, Height, Phase, Pod, Record, Term,
+    Activation, Boot, Epoch, HandOver, Height, Phase, Pod, Proof, Record, Term,
     signing::{Disk, Gate, Key, Limits, Part},
 };
+
+use super::commits::{Commits, offer};
 
 pub const MEMBERS: [&str; 2] = ["a", "b"];
 
@@ -48,6 +50,13 @@ pub struct Scope {
     pub adopts_after_stop: bool,
     /// How many heights a signer owns ahead of the chain.
     pub window: u64,
+    /// How many heights a commit renews; with 0, the chain has no part.
+    pub renewal: u64,
+    /// How many renewals are offered to running terms, each with these heights or none. With 0, the first record has it.
+    pub offers: u64,
+    /// Whether an operator may adopt the identity at any time, and release a pod that has stopped for good.
+    pub adopts_at_once: bool,
+    pub releases: bool,
     /// Whether signers remember the most advanced record. Only restored records need it, and it multiplies the states.
     pub memory: bool,
 }
@@ -86,6 +95,10 @@ impl Scope {
         restores: Restores::Never,
         adopts_after_stop: false,
         window: 1,
+        renewal: 0,
+        offers: 0,
+        adopts_at_once: false,
+        releases: false,
         memory: false,
     };
 
@@ -147,6 +160,7 @@ pub struct ModelState {
     pub kept_process: Option<Process>,
     /// The first signature at each height and step.
     pub signed: Vec<Option<Signature>>,
+    pub commits: Commits,
     pub violations: Violations,
     pub next_boot: u8,
     pub twins: u8,
@@ -160,7 +174,11 @@ impl ModelState {
     /// There is no active signer. A process that never was one does not differ from one that has not started yet.
     pub fn new(scope: &Scope) -> Self {
         let pods = [0, 1].map(|member| Arc::new(pod(member, 0)));
-        let fresh = Record::adopted(Epoch(0), Activation(0), Height(0));
+        let mut fresh = Record::adopted(Epoch(0), Activation(0), Height(0));
+        if scope.renewal > 0 && scope.offers == 0 {
+            fresh.renewal = Some(offer(&fresh, scope.renewal).renewal);
+            fresh.phase = Phase::Fenced(Proof::AbsentFromCommits);
+        }
         Self {
             record: fresh,
             writes: Vec::new(),
@@ -171,6 +189,7 @@ impl ModelState {
             kept_record: None,
             kept_process: None,
             signed: vec![None; usize::try_from(scope.heights).expect("few") * scope.steps],
+            commits: Commits::default(),
             violations: Violations::default(),
             next_boot: 0,
             twins: 0,
@@ -213,8 +232,9 @@ impl ModelState {
             let over = match signer.part {
                 Part::Idle => true,
                 Part::Bidding { term, .. } | Part::Done(term) => term != self.record.term,
+                Part::AwaitingAbsence(hold) => hold.term != self.record.term,
                 Part::Holding(hold) => {
-                    let rest = hold.ceiling > signer.signed_at_most(&hold) || scope.steps > 1;
+                    let rest = hold.ceiling > signer.signed_at_most(&hold) || scope.steps > 1 || scope.renewal > 0;
                     hold.term != self.record.term && (signer.is_silent(hold.term) || !rest)
                 }
             };

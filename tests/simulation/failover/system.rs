@@ -1,14 +1,16 @@
 //! Everything that can happen in the simulated cluster, in every order, and the properties that must hold.
 
 use mainstay_signing::{
-    Epoch, Height, HolderPod, Observed, Phase, Share,
+    Epoch, Height, HolderPod, Observed, Phase, RecentCommits, Share,
     candidates::Candidate,
     orders::Kind,
-    signing::{self, Disk, Hrs, Step},
+    renewal::Absence,
+    signing::{self, Disk, Hrs, Part, Step},
 };
 use stateright::{Model, Property};
 
 use crate::failover::{
+    commits::offer,
     mutations::Mutation,
     randomized::{Cause, Ordered},
     recovery,
@@ -62,6 +64,10 @@ pub enum Observation {
     Fit(usize),
     /// The chain has punished the key.
     Punished,
+    /// Commits lack the key.
+    Absent(Absence),
+    /// Commits could renew so many heights.
+    Renewable(u64),
     /// The site of this member has this view.
     AtSite(usize, View),
 }
@@ -74,6 +80,15 @@ pub enum Action {
     Sees(usize, Height),
     /// A node requests a signature.
     Asks(usize, Height, Step, u8),
+    /// The chain makes its next commit, with the key or without.
+    Commit(bool),
+    /// A process is shown a commit with the key.
+    Committed(usize, Height),
+    Absent(usize, Absence),
+    /// An operator adopts the identity at the lowest floor that is accepted.
+    Adopted,
+    /// An operator makes sure that the revoked pod has stopped for good, and releases it.
+    Released,
     /// A process is stopped gracefully.
     Stop(usize),
     /// A process is shown a foreign signature, true or not.
@@ -130,10 +145,44 @@ impl System {
                 .flat_map(|view| [0, 1].map(|site| Observation::AtSite(site, view)))
                 .collect();
         }
+        match state.record.phase {
+            Phase::Active(_) if state.record.trusted_height().unwrap_or_default().0 < self.scope.offers => {
+                all.extend([0, self.scope.renewal].map(Observation::Renewable));
+            }
+            Phase::Active(_) => {}
+            _ => all.extend(self.list_absences(state).map(Observation::Absent)),
+        }
         if self.scope.slashes {
             all.push(Observation::Punished);
         }
         all
+    }
+
+    fn list_absences(&self, state: &ModelState) -> impl Iterator<Item = Absence> {
+        let (mutation, most) = (self.mutation, self.scope.renewal);
+        (1..=state.commits.newest())
+            .map(move |through| mutation.shows(state.commits.find_absence(through, most), most))
+    }
+
+    /// What the chain does, and what processes are shown of it.
+    fn add_commits(&self, state: &ModelState, actions: &mut Vec<Action>) {
+        let newest = state.commits.newest();
+        // A commit of the last height would decide nothing.
+        if self.scope.renewal > 0 && newest + 1 < self.scope.heights {
+            let next = Hrs { height: Height(newest + 1), round: 0, step: Step::Prevote };
+            actions.push(Action::Commit(false));
+            actions.extend(state.signed[self.place(next)].map(|_| Action::Commit(true)));
+        }
+        for (which, process) in state.processes.iter().enumerate() {
+            let is_shown =
+                |height: &u64| state.commits.has_key(*height) || self.mutation == Mutation::BelievesAnyCommit;
+            actions.extend((1..=newest).filter(is_shown).map(|height| Action::Committed(which, Height(height))));
+            if matches!(process.signer.part, Part::AwaitingAbsence(_)) {
+                actions.extend(self.list_absences(state).map(|absence| Action::Absent(which, absence)));
+            }
+        }
+        actions.extend((self.scope.adopts_at_once && state.term().epoch == Epoch(1)).then_some(Action::Adopted));
+        actions.extend(self.scope.releases.then_some(Action::Released));
     }
 
     /// The facts of a belief, as production hands them to the decision.
@@ -150,6 +199,8 @@ impl System {
             Observation::Fit(member) => {
                 Observed { members: vec![candidate(member)], activation: state.draw(member), ..seen }
             }
+            Observation::Absent(absence) => Observed { commits: RecentCommits::Absent(absence), ..seen },
+            Observation::Renewable(heights) => Observed { renewal: Some(offer(&state.record, heights)), ..seen },
             Observation::AtSite(site, view) => view.observe(state, site),
             Observation::Punished => Observed { punished: true, ..seen },
         }
@@ -248,6 +299,7 @@ impl Model for System {
         {
             actions.extend([0, 1].map(Action::AdoptedAfterStop));
         }
+        self.add_commits(state, actions);
         actions.extend((0..state.writes.len()).map(Action::Arrives));
         actions.extend(self.observations(state).into_iter().map(Action::Operator));
     }

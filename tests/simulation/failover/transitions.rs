@@ -11,7 +11,7 @@ use mainstay_signing::{
 use crate::failover::{
     mutations::Mutation,
     state::{ModelState, Process, Restores, Signature, Write, pod},
-    system::{Action, System},
+    system::{Action, Observation, System},
 };
 
 impl System {
@@ -129,6 +129,11 @@ impl System {
         // Its state does not contain what another pod signed in this term.
         let floor = if its_own { state.signed_last(&self.scope) } else { Height(0) };
         let event = Event::AdoptedAfter { epoch, uid, floor, activation: state.draw(member) };
+        self.orders(state, event)
+    }
+
+    /// `None` if the order changes nothing.
+    fn orders(&self, state: &mut ModelState, event: Event) -> Option<()> {
         let next = self.mutation.steps(&state.record, event, state.head(&self.scope));
         if next == state.record {
             return None;
@@ -155,6 +160,24 @@ impl System {
                 let at = Hrs { height, round: 0, step };
                 self.asks(state, which, &Ask { at, content: Content { what: [content; 32], when: 0 } });
             }
+            Action::Commit(has_key) => state.commits.0.push(has_key),
+            Action::Committed(which, height) => {
+                let signer = &mut state.processes[which].signer;
+                *signer = self.mutation.is_shown(signer, &signing::Event::Committed(height), &self.scope.limits());
+            }
+            Action::Absent(which, absence) => {
+                let signer = &mut state.processes[which].signer;
+                *signer = self.mutation.is_shown(signer, &signing::Event::Absent(absence), &self.scope.limits());
+            }
+            Action::Adopted => {
+                let (above, floor) = (state.term().epoch, state.record.bound());
+                self.orders(state, Event::Adopted { above, floor, activation: state.draw(0) })?;
+            }
+            Action::Released => {
+                let (epoch, uid) = (state.term().epoch, state.record.holder()?.pod.uid.clone());
+                state.processes.retain(|process| process.signer.me.pod.uid != uid);
+                self.orders(state, Event::Released { epoch, uid })?;
+            }
             Action::Stop(which) => {
                 let (signer, _) =
                     signing::step(&state.processes[which].signer, &signing::Event::Stop, &self.scope.limits());
@@ -172,6 +195,11 @@ impl System {
             }
             Action::Operator(observation) => {
                 let seen = Self::observed(state, observation);
+                if let (Mutation::EndsTheTermBelowTheCeiling, Observation::Absent(absence)) =
+                    (self.mutation, observation)
+                {
+                    state.record.ceiling = state.record.ceiling.min(absence.through).max(state.record.floor);
+                }
                 let next = self.mutation.operates(&state.record, state.head(&self.scope), |shown| {
                     match decide(&Observed { record: Ok(Some(shown.clone())), ..seen }).next {
                         Next::Write(next) => Some(next),

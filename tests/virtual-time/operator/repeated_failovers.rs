@@ -58,7 +58,7 @@ async fn fail_over(scenario: &Scenario) {
     let (restarts, last) = (scenario.removals().len(), wait_for_signer(scenario, "a").await);
     scenario.hang(FIRST);
     let missed = wait_for_signer(scenario, "b").await - last - 1;
-    assert!(missed <= 10, "{missed} blocks were missed: {}", scenario.describe());
+    assert!(missed <= 4, "{missed} blocks were missed: {}", scenario.describe());
     scenario.wait_until("the restart", || scenario.removals().len() > restarts).await;
     sleep(MINUTE).await;
     scenario.wait_until_healthy(4).await;
@@ -76,6 +76,29 @@ async fn group_fails_over_again_from_a_new_pod_also_with_the_policy_that_protect
         assert_eq!(conflict(&scenario.fleet.cluster.machines.signatures()), None);
         scenario.assert_alerts(0);
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn commits_with_two_thirds_of_the_votes_cause_no_switch_in_a_day() {
+    let scenario = start(json!({}), json!({})).await;
+    scenario.fleet.cluster.machines.close_commits_early();
+    sleep(24 * 60 * MINUTE).await;
+    let signatures = scenario.fleet.cluster.machines.signatures();
+    assert!(signatures.iter().all(|signature| signature.member == "a"), "{}", scenario.describe());
+    scenario.assert_alerts(0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn signer_that_answers_is_not_switched_for_a_few_missed_blocks() {
+    let scenario = start(json!({}), json!({})).await;
+    let machines = &scenario.fleet.cluster.machines;
+    for _ in 0..10 {
+        machines.withhold_signatures("a");
+        sleep(2 * SECOND).await;
+        machines.deliver_signatures("a");
+        sleep(2 * MINUTE).await;
+    }
+    assert_eq!(scenario.steps(FIRST), [""; 0], "{}", scenario.describe());
 }
 
 #[tokio::test(start_paused = true)]

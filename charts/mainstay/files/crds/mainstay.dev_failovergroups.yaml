@@ -271,7 +271,7 @@ spec:
                 - window
                 type: object
               conditions:
-                description: '`Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `WideWindow`, `Unlabelled`, `Unlatched`.'
+                description: '`Ready`, `Signing`, `Blocked`, `Invalid`, `DuplicateKey`, `DoubleSigned`, `Renewing`, `WideWindow`, `Unlabelled`, `Unlatched`.'
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:

@@ -14,7 +14,7 @@ use crate::{
     snapshot::TargetSnapshot,
 };
 
-/// A miss shows a block later and is read a poll later, and the handover takes two more: the standby signs by the tenth.
+/// For a node that answers: a sound validator misses a block now and then.
 const MISSED_BLOCKS: u64 = 4;
 /// For this long (milliseconds) after a failover, the restart of the former signer is due.
 const RESTART_WITHIN: u64 = 3_600_000;
@@ -76,7 +76,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     write_settings,
     explain: |escalation| {
         let line = format!(
-            "  first, if another member is ready and a rule fires or {MISSED_BLOCKS} blocks are missed; then the restart"
+            "  first, if another member is ready and a rule fires or {MISSED_BLOCKS} blocks are missed (1 by a silent node); then the restart"
         );
         escalation.fails_over_first().then_some(line).into_iter().collect()
     },
@@ -108,6 +108,10 @@ fn find_failing_signer(situation: &Situation<'_>) -> Vec<Due> {
             None
         } else if missed >= MISSED_BLOCKS {
             Some(format!("it has missed {missed} blocks in a row, which the other validators have signed"))
+        } else if missed > 0 && group.is_signer_silent {
+            Some(
+                "its node does not answer, and it has missed a block that the other validators have signed".into(),
+            )
         } else {
             let planned = target.facts.rollout_switch.as_ref().filter(|switch| !switch.has_failed);
             let planned =

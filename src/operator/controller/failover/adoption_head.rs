@@ -24,10 +24,13 @@ pub async fn fill_in(ctx: &Context, group: &FailoverGroup, seen: &Observation, m
 }
 
 async fn write_flag_ahead(ctx: &Context, group: &FailoverGroup, seen: &Observation, blocks: u64) -> String {
+    let height = read_height(ctx, group, seen, blocks).await;
+    height.map_or_else(|| HEAD_PLACEHOLDER.into(), |height| format!("--head {height}"))
+}
+
+/// No lower than all that a validator can have signed which stops within so many blocks.
+pub async fn read_height(ctx: &Context, group: &FailoverGroup, seen: &Observation, blocks: u64) -> Option<u64> {
     let polled = observe::find_polled_head(ctx, group);
     let head = observe::read_head(ctx, &seen.pods).await.map(|head| head.0).max(polled);
-    head.map_or_else(
-        || HEAD_PLACEHOLDER.into(),
-        |head| format!("--head {}", head.saturating_add(BLOCKS_IN_FLIGHT + blocks)),
-    )
+    Some(head?.saturating_add(BLOCKS_IN_FLIGHT + blocks))
 }

@@ -69,11 +69,11 @@ fn find_alert(
         let title = "its key is disabled: operator action required";
         return Some(FailoverAlert { kind: why.into(), title, text: disabled(&namespace, &name, record, why) });
     }
-    // Sooner, because only half of the window may be left.
+    // Sooner, because without a renewal only half of the window may be left.
     if let Ok(Status { state: State::ArbiterUnreachable, message }) = status
         && silent >= SILENT / 4
     {
-        let title = "the arbiter cannot be reached, and signing is about to stop";
+        let title = "the arbiter cannot be reached";
         return Some(FailoverAlert { kind: FailoverAlertKind::ArbiterUnreachable, title, text: message.clone() });
     }
     if silent >= SILENT {
@@ -143,7 +143,7 @@ pub fn update(
     }
 }
 
-/// A signer needs the API server to reserve heights, so a sound group stops when that is away. Returns when to look again.
+/// A signer that commits do not renew needs the API server to reserve heights, and stops when that is away. Returns when to look again.
 pub fn update_without_leader(of: &Controller, key: &Key, silent_since: Option<Mono>) -> Option<u64> {
     let (ctx, now) = (&of.ctx, of.ctx.now());
     let group = ctx.stores.failover.as_ref()?.groups.get(&key.namespace, &key.name).filter(|_| ctx.alerts())?;
@@ -159,7 +159,8 @@ pub fn update_without_leader(of: &Controller, key: &Key, silent_since: Option<Mo
         kind: FailoverAlertKind::Silent,
         title: "the API server is away, which stops its signing",
         text: "no replica of Mainstay can renew its lease, and no signature of the key is seen. Without the API server, a \
-               signer stops when its reserved heights are used up, and no standby can take over. Repair the API server: \
+               signer stops when it has missed a few blocks in a row or used up its reserved heights, and no standby can take \
+               over. Repair the API server: \
                signing then goes on by itself"
             .into(),
     };

@@ -28,9 +28,9 @@ pub struct Watched {
     waits_since: Option<Mono>,
     /// Why a container did not stay up, and when that was seen last.
     not_up: Option<(String, Mono)>,
-    /// The claims and the ceiling of the record as it was read last.
-    claimed: Option<(u64, u64)>,
-    /// The ceiling that a killed process of the active signer has left, above which its successor signs.
+    /// The claims and the ceiling of the record as it was read last, and whether it needed an absence.
+    claimed: Option<(u64, u64, bool)>,
+    /// The last height that a killed process of the active signer may have signed, above which its successor signs.
     pub(super) resumes_above: u64,
     /// Who signed last.
     pub(super) former: Option<String>,
@@ -50,6 +50,9 @@ pub struct Watched {
     /// Which pod outside of the group has it.
     pub(super) key_in_pod: Option<String>,
     pub(super) key_check: Option<key_check::Progress>,
+    pub(super) renewal: super::renewal::RenewalCheck,
+    pub(super) absence: Option<super::absence::AbsenceWatch>,
+    pub(super) former_validator: super::migration::FormerValidator,
     pub(super) beacon_clock: super::beacon_clock::ClockSearch,
     pub(super) double_signed: Option<NewCondition>,
     /// How many blocks a validator may miss, as a node reported it, and when that was asked.
@@ -96,11 +99,6 @@ impl Watched {
             self.before.clone_from(&self.former);
             (self.claimed, self.resumes_above) = (None, 0);
         }
-        let claims = u64::from(record.claims);
-        if let Some((_, ceiling)) = self.claimed.filter(|(before, _)| (1..claims).contains(before)) {
-            self.resumes_above = ceiling.min(record.ceiling.0);
-        }
-        self.claimed = Some((claims, record.ceiling.0));
         if let Some(holder) = record.holder() {
             self.former = Some(holder.pod.member.clone());
         }
@@ -108,6 +106,17 @@ impl Watched {
             Phase::Revoking { .. } => self.revoking_since.or(Some(now)),
             Phase::Active(_) | Phase::Fenced(_) => None,
         };
+    }
+
+    /// Notes where a new process of the active signer begins. `head` is that of the chain.
+    pub(super) fn note_claims(&mut self, record: &Record, head: Option<u64>) {
+        let claims = u64::from(record.claims);
+        if let Some((_, ceiling, needs_absence)) = self.claimed.filter(|(before, ..)| (1..claims).contains(before))
+        {
+            let after_absence = head.filter(|_| needs_absence).map_or(0, |head| head + record.renewed_heights());
+            self.resumes_above = ceiling.min(record.ceiling.0).max(after_absence);
+        }
+        self.claimed = Some((claims, record.ceiling.0, record.needs_absence()));
     }
 
     /// Remembers why a container of the active signer's pod does not run. The kubelet reports the state of a pod with a

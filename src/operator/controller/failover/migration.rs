@@ -9,6 +9,16 @@ use mainstay_resources::{FailoverGroup, REPLACES};
 use super::{adoption_head, key_use, memory::Watched, names::own_name, observe::Observation, state::Controller};
 use crate::controller::context::Context;
 
+/// What this process has seen of the workload that the group replaces.
+#[derive(Clone, Copy, Debug, Default)]
+pub enum FormerValidator {
+    #[default]
+    NeverSeen,
+    Runs,
+    /// Its pods are gone, and it has signed nothing above this height.
+    StoppedAt(u64),
+}
+
 pub struct NextStep {
     pub text: String,
     /// Whether the former validator has.
@@ -53,16 +63,33 @@ pub fn excuse_former_key(
 }
 
 /// For a group without a record; `None` unless it replaces a workload.
-pub async fn follow(ctx: &Arc<Context>, group: &FailoverGroup, seen: &Observation) -> Option<NextStep> {
+pub async fn follow(
+    ctx: &Arc<Context>,
+    group: &FailoverGroup,
+    seen: &Observation,
+    known: &mut FormerValidator,
+) -> Option<NextStep> {
     let ((namespace, name), (workload, former)) = (own_name(group), find_former(ctx, group)?);
     let (_, owner) = workload.split_once('/')?;
     if former.iter().any(|pod| !pod.finished) {
+        *known = FormerValidator::Runs;
         let text = find_unready_member(group, seen).unwrap_or_else(|| format!(
             "Next: stop the former validator for good, also in Git: `kubectl -n {namespace} scale {workload} --replicas=0`, and wait until its pod is gone"
         ));
         return Some(NextStep { text, has_stopped: false });
     }
-    let head = adoption_head::write_flag(ctx, group, seen).await;
+    // The commits from that height on are checked, so those that come while a person reads this already count.
+    if matches!(known, FormerValidator::Runs)
+        && group.spec.handover.gate.is_some()
+        && let Some(height) = adoption_head::read_height(ctx, group, seen, 0).await
+    {
+        *known = FormerValidator::StoppedAt(height);
+    }
+    let head = match known {
+        FormerValidator::StoppedAt(height) => format!("--last-signed {height}"),
+        // What it has not seen may have been a group, as before the loss of a cluster.
+        FormerValidator::NeverSeen | FormerValidator::Runs => adoption_head::write_flag(ctx, group, seen).await,
+    };
     let export = group.spec.handover.keymanager.as_ref().map(|_| format!("carry the slashing protection over, once: `kubectl -n {namespace} create job {owner}-history --from=cronjob/{owner}-history`. Then, "));
     let text = format!(
         "Next: {}if nothing can start the former validator again: `mainstay adopt {name} -n {namespace} {head} --assert '{workload} has stopped for good'`",

@@ -2,6 +2,7 @@
 //! shown. Operator processes share no state but the record: if two act at once, each writes it with the version that it
 //! read.
 
+mod absence;
 mod adoption_head;
 mod alerts;
 mod apply;
@@ -16,6 +17,7 @@ mod missing_keys;
 mod names;
 mod observe;
 mod orphans;
+mod renewal;
 mod signatures;
 mod signer_metrics;
 mod sites;
@@ -28,7 +30,7 @@ use std::sync::Arc;
 
 use mainstay_resources::FailoverGroup;
 use mainstay_signing::{
-    decide,
+    Record, decide,
     status::{RETRY, State, Status, TICK},
 };
 
@@ -82,7 +84,7 @@ impl Controller {
         migration::excuse_former_key(&self, &group, seen.as_ref(), &mut memory);
         let mut unnoticed = None;
         if let (Ok(Status { state: State::NotBegun, message }), Some(seen)) = (&mut status, &seen)
-            && let Some(step) = migration::follow(ctx, &group, seen).await
+            && let Some(step) = migration::follow(ctx, &group, seen, &mut memory.former_validator).await
         {
             unnoticed = step
                 .has_stopped
@@ -123,6 +125,19 @@ impl Controller {
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.gate.is_some() && is_held) {
             observe::allowed_misses(&self, Some(seen), &mut memory).await;
             memory.unknown_requests.ask(ctx, seen).await;
+        }
+        // Also before the first term, which then begins with a renewal.
+        if let (Some(seen), Ok(Status { state: State::Held | State::NotBegun, message })) = (&seen, &mut status)
+            && group.spec.handover.gate.is_some()
+        {
+            memory.renewal.ask(ctx, &group, seen).await;
+            if let Some(why) =
+                memory.renewal.obstacle.as_ref().filter(|_| record.is_some_and(Record::needs_absence))
+            {
+                *message = format!(
+                    "a failover without a seal would need a person, because {why}: `mainstay failover` begins a term that goes by its window instead"
+                );
+            }
         }
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.keymanager.is_some() && is_held) {
             memory.missing_keys.ask(ctx, seen).await;

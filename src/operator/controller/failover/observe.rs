@@ -6,12 +6,12 @@ use std::sync::atomic::Ordering;
 use mainstay_core::{pod::PodView, snapshot::Stop};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
-    Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, Record, SEAL_WITHIN, Share, handover,
-    key_check::KeyCheck, orders::queue::wanted,
+    Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, RecentCommits, Record, SEAL_WITHIN, Share,
+    handover, key_check::KeyCheck, orders::queue::wanted,
 };
 use ring::rand::{SecureRandom, SystemRandom};
 
-use super::{key_check, memory::Watched, names::own_name, state::Controller};
+use super::{absence, key_check, memory::Watched, names::own_name, state::Controller};
 use crate::{
     cluster::{
         self, Failed, JobOrder, Outcome, namespace::is_leaving, signing::Identity, signing_label::LabelledPod,
@@ -33,6 +33,9 @@ use reads::{Reads, holder_pod};
 pub use reads::{read_group, update_memory};
 pub use stopped::proof;
 use stopped::proof_of;
+
+/// For so long after a revocation, only the seal is awaited (milliseconds): a signer reads its record twice a second.
+const SEAL_FIRST: u64 = 600;
 
 /// What was read, and what can be written because of it.
 pub struct Observation {
@@ -110,6 +113,17 @@ pub async fn observe(
         Some(record) => read_phase(of, group, memory, &reads, record).await?,
         None => PhaseFacts::default(),
     };
+    let commits = match reads
+        .record()
+        .filter(|record| record.needs_absence() && !matches!(record.phase, Phase::Active(_)))
+    {
+        // A signer that runs seals within a second, and that is not kept waiting for nodes.
+        Some(record) if record.holder().is_none() || phase.waited >= SEAL_FIRST => {
+            absence::read(&of.ctx, group, &reads.pods, record, &mut memory.absence).await
+        }
+        _ => RecentCommits::Awaited,
+    };
+    let skips_chain = reads.declared.skips_chain;
     let beacon_clock = match reads.record() {
         Some(record) => memory.beacon_clock.find(&of.ctx, group, record).await,
         None => None,
@@ -137,6 +151,9 @@ pub async fn observe(
         key_elsewhere: memory.key.elsewhere().map(str::to_owned),
         key_in_pod: memory.key_in_pod.clone(),
         key_check,
+        skips_chain,
+        renewal: memory.renewal.find_offer(Some(0)),
+        commits,
         punished: memory.is_punished(),
         last_signer: memory.last_signer(group).map(str::to_owned),
         holder: phase.holder,
@@ -192,7 +209,11 @@ async fn read_phase(
         Phase::Revoking { holder, .. } => {
             facts.waited = memory.revoking_for(now);
             // The voting power matters only if the signer has not said what it signed last.
-            if record.hand_over == HandOver::Gate && !record.is_tight() && facts.waited >= SEAL_WITHIN {
+            if record.hand_over == HandOver::Gate
+                && !record.is_tight()
+                && !record.needs_absence()
+                && facts.waited >= SEAL_WITHIN
+            {
                 facts.share = Some(nodes::share(ctx, &group.spec.identity, &reads.pods, 0).await);
             }
             if record.hand_over.is_claimed() {

@@ -39,6 +39,11 @@ impl SignerMetrics {
         self.find_flag("mainstay_gate_record_unreadable ")
     }
 
+    /// Whether it is of a release that verifies commits, and reaches its node.
+    pub fn reads_commits(&self) -> bool {
+        self.find_flag("mainstay_gate_reads_commits ") == Some(true)
+    }
+
     pub fn has_wrong_account(&self) -> Option<bool> {
         self.find_flag("mainstay_gate_wrong_account ")
     }

@@ -16,13 +16,13 @@ use mainstay_core::{
 use mainstay_net::Transport;
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
-    Decision, Height, Observed,
+    Decision, Height, Observed, Phase,
     sites::{OwnSite, REPORT_EVERY, SiteReport, SiteWatch},
     status::{State, Status},
 };
 
 use super::{
-    Controller,
+    Controller, absence,
     memory::Watched,
     observe::{self, Observation},
     signer_metrics::SignerMetrics,
@@ -54,8 +54,8 @@ pub struct SiteMemory {
     /// Why signers could not take over, by the uids of their pods.
     unfit_signers: BTreeMap<String, &'static str>,
     signers_asked: Option<Mono>,
-    /// As it was read last.
-    ceiling: Option<Height>,
+    /// What becomes of signing without the arbiter, by the record that was read last.
+    without_arbiter: Option<String>,
 }
 
 /// Why this cluster cannot be a site of the group.
@@ -98,14 +98,11 @@ impl Site {
         memory: &mut SiteMemory,
     ) -> Result<Identity, Status> {
         let unreachable = |error: Failed| {
-            let end = memory.ceiling.map_or_else(
-                || "within its window of blocks".into(),
-                |Height(ceiling)| format!("after height {ceiling}"),
-            );
+            let end = memory.without_arbiter.as_deref().unwrap_or("signing may stop");
             Status::new(
                 State::ArbiterUnreachable,
                 format!(
-                    "site {} cannot use the arbiter ({error}). Unless the active signer or another site reaches it, signing stops {end}",
+                    "site {} cannot use the arbiter ({error}). Unless the active signer or another site reaches it, no member can take over, and {end}",
                     self.name
                 ),
             )
@@ -119,7 +116,11 @@ impl Site {
             .zip(reports)
             .filter_map(|(site, read)| read.map(|(version, report)| (site, version, report)));
         memory.watch.note_reports(reports, ctx.clock.mono().0);
-        memory.ceiling = identity.as_ref().and_then(Identity::readable).map(|record| record.ceiling);
+        memory.without_arbiter =
+            identity.as_ref().and_then(Identity::readable).map(|record| match record.renewed_heights() {
+                0 => format!("signing stops after height {}", record.ceiling.0),
+                heights => format!("signing stops once {} blocks in a row are missed", heights - 1),
+            });
         if memory.watch.is_name_taken(&self.name, &group.uid().unwrap_or_default()) {
             return Err(Status::new(
                 State::Invalid,
@@ -181,6 +182,19 @@ impl Site {
             is_on_chain: memory.signatures.are_on_chain,
             takeovers,
         };
+        report.validators = memory.renewal.fingerprint();
+        let confirmations =
+            report.validators.as_ref().and_then(|of| memory.sites.watch.count_confirmations(of, own));
+        facts.renewal = memory.renewal.find_offer(confirmations);
+        if let Ok(Some(record)) = &facts.record
+            && let Phase::Active(holder) = &record.phase
+        {
+            if record.needs_absence() && memory.sites.watch.is_late(&holder.pod, own) {
+                facts.commits = absence::read(ctx, group, pods, record, &mut memory.absence).await;
+            } else {
+                memory.absence = None;
+            }
+        }
         memory.sites.watch.complete(facts, own);
         if facts.sites.as_ref().is_some_and(|sites| sites.failing_signer.is_some()) {
             // A key without voting power signs at no site.

@@ -49,7 +49,9 @@ pub async fn show(
     let mut reported = of_group(group, record, status, &memory.key, memory.signatures.are_on_chain);
     reported.push(of_key(group, record, status, &memory.key));
     if status.is_ok() {
-        reported.push(wide_window(seen.and_then(|seen| window(seen.identity.as_ref())), memory.misses));
+        let renewed = record.map(Record::renewed_heights).filter(|heights| *heights > 0).map(u64::cast_signed);
+        let window = renewed.or_else(|| seen.and_then(|seen| window(seen.identity.as_ref())));
+        reported.push(wide_window(window, memory.misses));
     }
     reported.extend(group.spec.handover.needs_latch().then(|| NewCondition {
         kind: ConditionType::Unlatched,
@@ -57,6 +59,9 @@ pub async fn show(
         reason: if memory.finalizer_removed { ConditionReason::FinalizerGone } else { ConditionReason::Latched },
         message: if memory.finalizer_removed { NO_FINALIZER.to_owned() } else { String::new() },
     }));
+    reported.extend(
+        record.filter(|record| record.hand_over == HandOver::Gate).map(|record| of_renewal(record, memory)),
+    );
     reported.extend(unlabelled(group, &without_label(&of.ctx, group)));
     let who = memory.who_signs(group, record, status);
     let reported = reported.into_iter().map(|one| NewCondition { message: after(&who, &one.message), ..one });
@@ -198,6 +203,29 @@ fn of_key(
         (KeyUse::InGroup, None) => (Some(false), ConditionReason::OnlyHere, String::new()),
     };
     NewCondition { kind: ConditionType::DuplicateKey, holds, reason, message }
+}
+
+/// Whether commits renew the signer's heights, and what one failure costs if they do not.
+fn of_renewal(record: &Record, memory: &Watched) -> NewCondition {
+    let kind = ConditionType::Renewing;
+    if record.renewed_heights() > 0 {
+        return NewCondition {
+            kind,
+            holds: Some(true),
+            reason: ConditionReason::Verified,
+            message: String::new(),
+        };
+    }
+    let why = memory
+        .renewal
+        .obstacle
+        .as_deref()
+        .unwrap_or("two nodes, and every site, have yet to show the same validators");
+    let message = format!(
+        "Commits do not renew its heights, so an outage of the API server stops it within its window, and a failover without a \
+         seal can miss the whole window: {why}"
+    );
+    NewCondition { kind, holds: Some(false), reason: ConditionReason::Unverified, message }
 }
 
 /// Whether a signer that vanishes may miss too many of the blocks that jail a validator. Safety does not depend on it.

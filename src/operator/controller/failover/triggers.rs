@@ -27,7 +27,7 @@ impl Controller {
                 }
                 _ = identities.changed() => true,
                 _ = orders.changed() => true,
-                changed = pods.changed() => changed.iter().any(|pod| is_member(ctx, pod)),
+                changed = pods.changed() => changed.iter().any(|pod| is_member(ctx, pod) || awaits_adoption(ctx, &pod.namespace)),
             };
             if concerns {
                 self.wake_all();
@@ -64,6 +64,15 @@ fn wake_policies(ctx: &Context) {
         let key = Key { namespace: policy.namespace().unwrap_or_default(), name: policy.name_any() };
         ctx.queues.policies.push(key, ctx.clock.mono());
     }
+}
+
+/// Whether a group of this namespace has no record yet. The key misses blocks from the moment that its former pod is gone.
+fn awaits_adoption(ctx: &Context, namespace: &str) -> bool {
+    let mut groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
+    groups.any(|group| {
+        group.metadata.namespace.as_deref() == Some(namespace)
+            && group.status.as_ref().is_some_and(|status| status.epoch.is_none())
+    })
 }
 
 /// Whether a pod is that of a member of any group.

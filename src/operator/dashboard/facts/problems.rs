@@ -322,7 +322,7 @@ fn find_idle_key(group: &FailoverGroup) -> Option<Problem> {
     };
     let ready = ConditionType::Ready.find(&group.status.as_ref()?.conditions)?;
     let effect = match ConditionReason::parse(&ready.reason)? {
-        ArbiterUnreachable => "stops signing without its arbiter",
+        ArbiterUnreachable => "cannot fail over without its arbiter",
         Ahead | HolderGone | NobodyFit | NotActivated | NotClaimed | NotUp | Passed | RecordGone | Sealed
         | Stopped => "does not sign",
         _ => return None,

@@ -74,7 +74,7 @@ pub fn count_missed_blocks(key: &str, since: u64) -> usize {
 
 #[test]
 #[ignore = "needs `make acceptance`"]
-fn group_misses_at_most_ten_blocks_when_each_node_hangs_in_turn() {
+fn group_misses_at_most_three_blocks_when_each_node_hangs_in_turn() {
     let (scenario, sink) = start("protect", 1, 0);
     let (key, first_block) = (read_key(&scenario, "val-0"), HUB.head());
     let send = |pod: &str, name: &str| {
@@ -111,6 +111,6 @@ fn group_misses_at_most_ten_blocks_when_each_node_hangs_in_turn() {
         scenario.wait_until_healthy("single-members", 2);
     }
     assert_nothing_was_signed_twice(&scenario, first_block);
-    assert!(missed.iter().all(|blocks| *blocks <= 10), "{missed:?}");
+    assert!(missed.iter().all(|blocks| *blocks <= 3), "{missed:?}");
     finish(&scenario, &sink, &["single-a-0", "single-b-0"], 0);
 }

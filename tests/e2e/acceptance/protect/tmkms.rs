@@ -126,9 +126,9 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
     };
     let find = |pod: &str, container: &str| container_pid(namespace, pod, container).expect("a process");
     let mut switches = vec![switch("b")];
-    for (pod, container, next) in [("single-b-0", "tmkms", "a"), ("single-a-0", "node", "b")] {
+    for (pod, container, next, most) in [("single-b-0", "tmkms", "a", 10), ("single-a-0", "node", "b", 2)] {
         let hang = &mut || signal(find(pod, container), "STOP").expect("a signal");
-        assert!(count_misses(&format!("a hung {container}"), next, hang) <= 10);
+        assert!(count_misses(&format!("a hung {container}"), next, hang) <= most);
         scenario.wait_for_success(pod, "restart");
     }
 
@@ -136,13 +136,14 @@ fn group_with_tmkms_fails_over_for_a_hung_node_a_hung_tmkms_and_a_frozen_machine
     let (pod, next) = if is_b { ("single-b-0", "a") } else { ("single-a-0", "b") };
     switches.extend((!is_b).then(|| switch("a")));
     let mut machine = Vec::new();
-    count_misses("a frozen machine", next, &mut || {
+    let frozen = count_misses("a frozen machine", next, &mut || {
         let processes = ["signer", "tmkms", "node"].map(|container| find(pod, container));
         machine.extend(processes.into_iter().chain([component_pid("kubelet-2")]).map(Frozen::process));
     });
     drop(machine);
     HUB.wait_for_blocks(15);
     assert_nothing_was_signed_twice(&scenario, first_block);
+    assert!(frozen <= 6, "{frozen} missed with a frozen machine");
     assert_eq!(switches.iter().sum::<usize>(), 0, "missed at ordered switches: {switches:?}");
     assert_eq!(scenario.forbidden(), Vec::<String>::new());
     check_healthy_chain(&sink);

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod group;
+mod one_failure;
 mod plain;
 
 use std::{fs, path::Path, time::Duration};
@@ -33,10 +34,14 @@ struct Testnet {
 impl Testnet {
     /// `change_pod` gets the spec of the template of `single`.
     fn start(name: &str, change_pod: impl Fn(&mut Value)) -> Self {
+        Self::start_with_blocks_of(2, name, change_pod)
+    }
+
+    fn start_with_blocks_of(seconds: u8, name: &str, change_pod: impl Fn(&mut Value)) -> Self {
         let (scenario, sink) = start_empty(name);
         let namespace = &scenario.namespace.clone();
         remove_identity(&scenario);
-        start_nodes(namespace, "wasmd", 4, 0, &[]);
+        start_nodes(namespace, "wasmd", 4, 0, &[&format!("--block-time={seconds}000")]);
         let key = read_key(&scenario, "val-3");
         scenario.apply(vec![describe_network(namespace, namespace, namespace)]);
         scenario.kubectl(&["scale", "statefulset", "val", "--replicas=3"]);
@@ -62,6 +67,7 @@ impl Testnet {
         change_pod(&mut set["spec"]["template"]["spec"]);
         scenario.apply(vec![set]);
         let testnet = Self { fleet: Fleet::of(scenario, sink, 3, 0), key };
+        testnet.fleet.change_network(&json!({"blockTime": format!("{seconds}s")}));
         testnet.fleet.enforce(&json!({"upgrade": {}}));
         testnet
     }

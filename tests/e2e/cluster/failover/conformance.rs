@@ -6,6 +6,7 @@ use std::{fs, sync::Arc};
 use mainstay_resources::SigningIdentityStatus;
 use mainstay_signing::{
     Epoch, Event, HandOver, Height, LaunchedSigner, Phase, Proof, Record, SEAL_WITHIN, Share,
+    renewal::{Absence, RenewalOffer, choose_reserve},
     signing::{self, Act, Content, Disk, Entry, Gate, Hold, Hrs, Launcher, Limits, Me, Part, Step},
     step,
 };
@@ -144,6 +145,12 @@ fn by_operator(old: &Record, new: &Record) -> bool {
         let proofs = proofs.into_iter().chain([Some(Proof::SignerRefuses), Some(Proof::JobSucceeded)]);
         events.extend(proofs.map(|proof| Event::Found { proof, share: Share::Unknown, waited: hold(old) }));
     }
+    events.push(Event::Absent(Absence { through: new.ceiling, commits: old.renewed_heights() }));
+    let offer = new
+        .renewal
+        .clone()
+        .map(|renewal| Event::Renewable(RenewalOffer { renewal, verified_from: old.trusted_height() }));
+    events.extend(offer.clone());
     let activation = new.term.activation;
     if let Some(holder) = new.holder() {
         events.push(Event::Offered { pod: Arc::clone(&holder.pod), activation, hand_over: new.hand_over });
@@ -151,7 +158,11 @@ fn by_operator(old: &Record, new: &Record) -> bool {
     if let Some(above) = new.term.epoch.0.checked_sub(1).map(Epoch) {
         events.push(Event::Adopted { above, floor: new.floor, activation });
     }
-    events.into_iter().any(|event| step(old, event) == *new)
+    events.into_iter().any(|event| {
+        let next = step(old, event);
+        // A term begins with the newest offer.
+        next == *new || offer.clone().is_some_and(|offer| next.term != old.term && step(&next, offer) == *new)
+    })
 }
 
 /// Whether a process of the active signer leads from one record to the other. Only some handover methods have one.
@@ -178,7 +189,8 @@ fn by_remote_signer(old: &Record, new: &Record, window: u64) -> bool {
     let me = Me { pod: Arc::clone(&was.pod), boot };
     let fresh = Gate::new(me.clone(), Disk::default());
     // It owns heights from the floor at least, and has signed exactly up to the height that it reports.
-    let hold = Hold { term: old.term, start: old.floor, ceiling: old.ceiling };
+    let hold =
+        Hold { term: old.term, start: old.floor, ceiling: old.ceiling, renewed_heights: old.renewed_heights() };
     let holding = Gate { part: Part::Holding(hold), ..fresh.clone() };
     let with = holding.clone();
     let signed = |height: Height| {
@@ -188,7 +200,10 @@ fn by_remote_signer(old: &Record, new: &Record, window: u64) -> bool {
         gate.disk.last = Some(Entry { key: gate.key(old.term), at, content });
         gate
     };
-    let limits = Limits { window, jump: window.saturating_mul(50), reach: Height(u64::MAX) };
+    // Commits may have taken it any number of heights above the ceiling.
+    let jump = if old.renewed_heights() > 0 { u64::MAX } else { window.saturating_mul(50) };
+    let window = choose_reserve(window, old.renewed_heights(), 0);
+    let limits = Limits { window, jump, reach: Height(u64::MAX) };
     let asked = Height(new.ceiling.0.saturating_sub(window));
     let candidates = [
         (fresh, Height(0)),

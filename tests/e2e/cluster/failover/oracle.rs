@@ -105,9 +105,10 @@ fn owned(records: &[Record]) -> BTreeMap<Term, Owned> {
     for (index, record) in records.iter().enumerate() {
         let (floor, ceiling) = (record.floor.0, record.ceiling.0);
         let range = ranges.entry(record.term).or_insert(Owned { floor, ceiling, bound: None });
-        range.ceiling = range.ceiling.max(ceiling);
-        let ended = records.get(index + 1).is_some_and(|next| next.term != record.term);
-        range.bound = ended.then(|| record.bound().0);
+        // Until its end is recorded, commits may take a term to any height.
+        range.ceiling = range.ceiling.max(if record.renewed_heights() > 0 { u64::MAX } else { ceiling });
+        let next = records.get(index + 1).filter(|next| next.term != record.term);
+        range.bound = next.map(|next| if record.needs_absence() { next.floor.0 } else { record.bound().0 });
     }
     ranges
 }

@@ -67,7 +67,7 @@ impl Fleet {
         }
     }
 
-    fn change_network(&self, spec: &Value) {
+    pub fn change_network(&self, spec: &Value) {
         let change = json!({"spec": spec}).to_string();
         kubectl(&["patch", "network", &self.scenario.namespace, "--type=merge", "-p", &change])
             .expect("a network");

@@ -3,7 +3,10 @@
 
 use kube::Client;
 use mainstay_signer::registry::RegistryError;
-use mainstay_signing::{Activation, Epoch, Event, HandOver, Height, Phase, Pod, Record, Share, Shut};
+use mainstay_signing::{
+    Activation, Epoch, Event, HandOver, Height, Phase, Pod, Record, Share, Shut,
+    renewal::{Renewal, RenewalOffer, TrustedValidators, Validator},
+};
 use mainstay_test_support::requests::{MERGE, create, dry_run, get, send, wait_for_rejection};
 use serde_json::{Value, json};
 
@@ -120,6 +123,32 @@ async fn signer_may_change_only_its_own_fields_of_the_record() {
     assert_eq!((shut.sealed, shut.shut), (Some(Height(500)), Some(Shut::Foreign)));
     let theirs = example.signer_client(&a).await;
     refused(&theirs, &example, "enabling a key with a foreign signature", json!({"shut": null}), UNTOUCHED).await;
+}
+
+#[tokio::test]
+#[ignore = "needs the real API server (KUBEBUILDER_ASSETS) and Helm"]
+async fn signer_that_commits_renew_may_write_far_above_the_ceiling_but_not_its_renewal() {
+    let example = Example::install(ApiServer::real().await).await;
+    let pod = example.create_pod("a").await;
+    let client = example.signer_client(&pod).await;
+    example.write_record(|_| Record::adopted(Epoch(0), Activation(1), Height(100))).await;
+    example.apply_event(offered(&pod, 2)).await;
+    let mut signer = RemoteSigner::start(&example, &pod, 1).await;
+    signer.sync(101).await.unwrap();
+    let validators = (0..=u8::MAX).map(|key| Validator { key: [key; 32], power: 1 }).collect();
+    let renewal = Renewal { heights: 4, trusted: TrustedValidators { height: Height(100), validators } };
+    let own = json!({"ceiling": 110, "renewal": {"heights": 4, "trustedHeight": 1, "trustedValidators": []}});
+    refused(&client, &example, "a renewal of its own", own, UNTOUCHED).await;
+
+    example.apply_event(Event::Renewable(RenewalOffer { renewal, verified_from: None })).await;
+    for patch in [json!({"ceiling": 9_000}), json!({"ceiling": 9_000, "lowered": true}), json!({"sealed": 9_000})]
+    {
+        change(&client, &example, |object| merge(&mut object["status"], &patch)).await.unwrap();
+    }
+    for renewal in [Value::Null, json!({"heights": 9}), json!({"trustedValidators": []})] {
+        refused(&client, &example, "another renewal", json!({"ceiling": 110, "renewal": renewal}), UNTOUCHED)
+            .await;
+    }
 }
 
 /// The record: `Active`, with the member a as signer and the floor 500.

@@ -38,6 +38,18 @@ async fn check(regions: &mut Regions, name: &str, most: u64, case: impl AsyncFnO
     assert!(misses <= most, "{name}: {misses} blocks missed");
 }
 
+/// Until only commits keep the key signing.
+async fn wait_for_renewal(regions: &Regions) {
+    regions
+        .wait_for_status(0, "commits renew its heights", |group| {
+            group["status"]["arbiter"]["record"]["renewal"].is_object()
+        })
+        .await;
+    while regions.read_record().await["ceiling"].as_u64() > Some(regions.chain.read_head().await) {
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+    }
+}
+
 async fn fail_over_and_back(regions: &mut Regions) {
     for name in ["ordered", "ordered back"] {
         check(regions, name, 10, async |regions, _, standby| {
@@ -56,6 +68,7 @@ async fn other_site_signs_when_one_fails() {
         let (_, status) = site.cluster.command("status").await;
         assert!(status.contains("a at east: ") && status.contains("b at west: "), "{status}");
     }
+    wait_for_renewal(regions).await;
     fail_over_and_back(regions).await;
     check(regions, "both sites order at once", 10, async |regions, _, _| {
         let term = regions.read_record().await["epoch"].as_u64().unwrap();
@@ -67,7 +80,7 @@ async fn other_site_signs_when_one_fails() {
         assert_eq!(regions.read_record().await["epoch"], term + 1);
     })
     .await;
-    check(regions, "a site dies", WINDOW + 30, async |regions, active, standby| {
+    check(regions, "a site dies", 12, async |regions, active, standby| {
         let site = &mut regions.sites[active];
         (site.operator, site.signer, site.node) = (None, None, None);
         site.cluster.control_plane.kill();
@@ -79,9 +92,9 @@ async fn other_site_signs_when_one_fails() {
         site.start_operator().await;
     })
     .await;
-    check(regions, "a site loses only the arbiter", WINDOW / 2 + 5, async |regions, active, standby| {
+    check(regions, "a site loses only the arbiter", 0, async |regions, active, _| {
         regions.sites[active].to_arbiter.set_cut(true);
-        regions.wait_for_signatures(standby, 3).await;
+        regions.wait_for_signatures(active, 40).await;
         regions.sites[active].to_arbiter.set_cut(false);
     })
     .await;
@@ -97,6 +110,7 @@ async fn other_site_signs_when_one_fails() {
 #[ignore = "needs `make suite NAME=regions`"]
 async fn signer_stays_when_an_operator_or_an_api_server_fails() {
     let regions = &mut start_signing(None).await;
+    wait_for_renewal(regions).await;
     let term = regions.read_record().await["epoch"].take();
     check(regions, "only its operator dies", 5, async |regions, active, _| {
         regions.sites[active].operator = None;
@@ -110,18 +124,22 @@ async fn signer_stays_when_an_operator_or_an_api_server_fails() {
         regions.sites[active].cluster.control_plane.restart().await;
     })
     .await;
-    check(regions, "the arbiter is away beyond the window", WINDOW, async |regions, active, _| {
+    check(regions, "the arbiter is away beyond the window", 0, async |regions, active, _| {
         regions.arbiters[0].control_plane.kill();
         let head = regions.chain.read_head().await;
         regions.wait_for_page("ArbiterUnreachable").await;
         assert!(
-            regions.sites[active].cluster.command("status").await.1.contains("stops signing without its arbiter")
+            regions.sites[active]
+                .cluster
+                .command("status")
+                .await
+                .1
+                .contains("cannot fail over without its arbiter")
         );
         regions.wait_for_signatures(active, 3).await;
         while regions.chain.read_head().await < head + WINDOW + 10 {
             tokio::time::sleep(std::time::Duration::from_secs(1)).await;
         }
-        assert!(regions.sites[active].list_signed_heights().last() <= Some(&(head + WINDOW + 1)));
         regions.arbiters[0].control_plane.restart().await;
         regions.wait_for_signatures(active, 40).await;
     })
@@ -182,7 +200,10 @@ async fn assert_accounts_write_only_their_own(regions: &Regions) {
 async fn mistakes_with_tokens_and_records_sign_nothing_twice() {
     let regions = &mut start_signing(None).await;
     assert_accounts_write_only_their_own(regions).await;
+    wait_for_renewal(regions).await;
     let (backup, objects) = (regions.read_record().await, regions.protect("arbiter"));
+    // Without a write, the backup would be the record.
+    fail_over_and_back(regions).await;
     check(regions, "a site has an identity of its own", 5, async |regions, _, standby| {
         let client = &regions.sites[standby].cluster.client;
         create(client, objects.iter().find(|object| object["kind"] == "SigningIdentity").unwrap()).await;
@@ -232,7 +253,7 @@ async fn mistakes_with_tokens_and_records_sign_nothing_twice() {
                 group["status"]["members"][active]["message"].to_string().contains("cannot use the record")
             })
             .await;
-        regions.wait_for_signatures(standby, 3).await;
+        regions.wait_for_signatures(active, WINDOW.try_into().unwrap()).await;
         create(&arbiter.client, secret).await;
         site.cluster
             .copy_token(
@@ -304,5 +325,21 @@ async fn released_signer_with_an_arbiter_and_this_one_fail_over_to_each_other() 
 
 async fn fail_over_to_release(commit: &str) {
     let released = PathBuf::from(env::var("MAINSTAY_RELEASED").unwrap()).join(format!("mainstay-{commit}"));
-    fail_over_and_back(&mut start_signing(Some(released)).await).await;
+    let regions = &mut start_signing(Some(released)).await;
+    fail_over_and_back(regions).await;
+    assert_eq!(regions.read_record().await["renewal"], Value::Null, "the released signer could not read it");
+    check(regions, "its rollout", 0, async |regions, _, _| {
+        for site in
+            [0, 1].into_iter().filter(|site| regions.sites[*site].released_signer.is_some()).collect::<Vec<_>>()
+        {
+            if regions.find_roles().await.0 == site {
+                regions.order(0, "failover val").await;
+            }
+            regions.sites[site].released_signer = None;
+            regions.sites[site].start_pod(&regions.chain).await;
+            regions.wait_until_healthy().await;
+        }
+        wait_for_renewal(regions).await;
+    })
+    .await;
 }

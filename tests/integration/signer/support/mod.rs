@@ -8,6 +8,7 @@ pub mod faulty_registry;
 pub mod guards;
 pub mod key_store;
 pub mod node;
+pub mod signed_chain;
 pub mod signer_process;
 pub mod solana_pod;
 pub mod solana_validator;

@@ -144,12 +144,15 @@ impl SteppedSigner {
 
     /// The decision about a vote for a block whose hash consists of the byte `block`.
     pub fn vote(&mut self, height: u64, round: u32, kind: i32, block: u8, seconds: i64) -> SigningDecision {
-        let hash = [block; 32];
+        self.vote_for(height, round, kind, &[block; 32], seconds)
+    }
+
+    pub fn vote_for(&mut self, height: u64, round: u32, kind: i32, hash: &[u8], seconds: i64) -> SigningDecision {
         let vote = Vote {
             kind,
             height: height.try_into().unwrap(),
             round: round.try_into().unwrap(),
-            block: BlockId { hash: &hash, parts: PartSetHeader { total: 1, hash: &hash } },
+            block: BlockId { hash, parts: PartSetHeader { total: 1, hash } },
             time: Timestamp::new(seconds, 0).unwrap(),
             address: &[],
             index: 0,

@@ -6,7 +6,7 @@ use mainstay_signing::{
 };
 
 use super::{cluster::Cluster, events::Event, members::Signer};
-use crate::seeds::RngExt;
+use crate::{failover::commits::Commits, seeds::RngExt};
 
 /// The last height that the key signed before the run.
 pub const BEGIN: u64 = 10;
@@ -19,11 +19,13 @@ pub struct Chain {
     pub round: u32,
     /// Whether our node proposes the block.
     pub ours: bool,
+    /// Up to the head, whose commit is not canonical yet.
+    pub commits: Commits,
 }
 
 impl Default for Chain {
     fn default() -> Self {
-        Self { head: BEGIN, round: 0, ours: false }
+        Self { head: BEGIN, round: 0, ours: false, commits: Commits((0..BEGIN).map(|_| true).collect()) }
     }
 }
 
@@ -45,10 +47,27 @@ impl Cluster {
         let passes = !self.rng.one_in(failing) && (!needed || self.oracle.has_voted(height, round));
         if passes {
             (self.chain.head, self.chain.round) = (height, 0);
+            self.commit(height, round);
         } else {
             self.chain.round += 1;
         }
         self.push(0, Event::Round);
+    }
+
+    /// Records the commit of a new head. Each node shows the one before it a little later.
+    fn commit(&mut self, height: u64, round: u32) {
+        if self.parameters.renewal.is_none() {
+            return;
+        }
+        let is_left_out = self.rng.one_in(self.parameters.left_out);
+        self.chain.commits.0.push(self.oracle.has_precommitted(height, round) && !is_left_out);
+        for which in 0..self.processes.len() {
+            if self.processes[which].client.alive {
+                let is_late = !self.faults_stopped && self.rng.one_in(self.parameters.late);
+                let after = self.processes[which].lag + self.rng.millis_up_to(if is_late { 60_000 } else { 100 });
+                self.push(after, Event::Shown(which, height - 1));
+            }
+        }
     }
 
     /// Schedules what the node of a process requests in this round.

@@ -174,6 +174,7 @@ impl Cluster {
             Event::Round => self.round(),
             Event::RoundEnds => self.round_ends(),
             Event::Asks(which, ask) => self.asks(which, &ask),
+            Event::Shown(which, height) => self.is_shown(which, height),
             Event::Durable(which, after) => self.durable(which, after),
             Event::Looks(actor, turn) => self.looks(actor, turn),
             Event::Arrives(request) => self.arrives(*request),

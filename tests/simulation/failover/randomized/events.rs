@@ -27,6 +27,8 @@ pub enum Event {
     RoundEnds,
     Asks(usize, Box<Ask>),
     Durable(usize, After),
+    /// A process has verified the commits up to this height.
+    Shown(usize, u64),
     /// Ignored if the turn has changed since.
     Looks(Actor, u32),
     Arrives(Box<Request>),
@@ -53,7 +55,9 @@ impl Event {
     pub const fn of(&self) -> Option<Actor> {
         match self {
             Self::Looks(actor, _) | Self::Replies(actor, ..) | Self::TimesOut(actor, _) => Some(*actor),
-            Self::Asks(which, _) | Self::Durable(which, _) | Self::Expires(which) => Some(Actor::Process(*which)),
+            Self::Asks(which, _) | Self::Shown(which, _) | Self::Durable(which, _) | Self::Expires(which) => {
+                Some(Actor::Process(*which))
+            }
             _ => None,
         }
     }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use fastrand::Rng;
 use mainstay_signing::{
     Boot, Height, LaunchedSigner, Pod,
-    signing::{Disk, Gate, Hold, Launcher, Me},
+    signing::{Disk, Gate, Hold, Launcher, Me, Part},
 };
 
 use super::{
@@ -65,6 +65,8 @@ pub struct Process {
     pub fresh: bool,
     /// The height that its node requested last.
     pub asked: Height,
+    /// Its precommits since a commit last had the key.
+    pub uncommitted: u64,
     /// How far its node is behind (milliseconds).
     pub lag: u64,
     /// The next process of its pod, to which the node is connected.
@@ -84,6 +86,10 @@ impl Process {
             Signer::Remote(signer) => signer.hold(),
             Signer::Launcher(..) => None,
         }
+    }
+
+    pub fn awaits_absence(&self) -> bool {
+        matches!(&self.signer, Signer::Remote(signer) if matches!(signer.part, Part::AwaitingAbsence(_)))
     }
 
     pub fn disk(&self) -> Option<&Disk> {
@@ -150,6 +156,7 @@ impl Cluster {
             signer,
             fresh: true,
             asked: Height(0),
+            uncommitted: 0,
             lag: 0,
             heir: None,
             orphan: false,

@@ -171,6 +171,15 @@ fn failover_duration_with_a_single_fault() {
     }
 }
 
+// It is cut off from the API server for three minutes, which is longer than its window.
+#[test]
+fn signer_that_commits_renew_outlasts_the_api_server_and_is_soon_replaced() {
+    let lost = simulate(20, Scenario::SingleFault { fault: Fault::PowerOff, launches: false });
+    assert_eq!(lost.proofs.keys().collect::<Vec<_>>(), [&"AbsentFromCommits"]);
+    let without_api = simulate(20, Scenario::SingleFault { fault: Fault::Cut, launches: false });
+    assert_eq!(without_api.failovers, 0);
+}
+
 // A launcher whose pod was deleted by force runs on, ends its command, and seals.
 #[test]
 fn launcher_of_a_force_deleted_pod_seals() {

@@ -9,7 +9,7 @@ use mainstay_resources::{
     AdoptOrder, InitOrder, MAINSTAY, OrderOutcome, ReleaseOrder, SigningOrderSpec, SwitchOrder,
 };
 use mainstay_signing::{
-    Activation, Epoch, HandOver, HolderPod, Next, Observed, Phase, Pod, Proof, Record, Share,
+    Activation, Epoch, HandOver, HolderPod, Next, Observed, Phase, Pod, Proof, RecentCommits, Record, Share,
     candidates::Candidate,
     decide,
     orders::{Kind, queue::Request},
@@ -23,7 +23,7 @@ use super::{
     oracle::Cause,
     parameters::Flaw,
 };
-use crate::seeds::RngExt;
+use crate::{failover::commits::offer, seeds::RngExt};
 
 /// Writes in one reconcile.
 const STEPS: u8 = 8;
@@ -169,7 +169,8 @@ impl Cluster {
         };
         let process = self.processes.iter().find(of).filter(|process| process.client.alive);
         let head = self.chain.head;
-        let waits = process.and_then(Process::hold).is_some_and(|hold| hold.start.0 > head);
+        let waits = process.and_then(Process::hold).is_some_and(|hold| hold.start.0 > head)
+            || process.is_some_and(|process| process.awaits_absence() && record.ceiling.0 > head);
         let cause = match process {
             None => Cause::Dead,
             Some(process) if process.client.paused => Cause::StandsStill,
@@ -195,6 +196,13 @@ impl Cluster {
             holder: HolderPod::Running { waiting: String::new() },
             ..Observed::default()
         };
+        if let Some((heights, from)) = self.parameters.renewal {
+            let is_due = if record.renewal.is_some() { self.rng.one_in(100) } else { self.now >= from };
+            seen.renewal = is_due.then(|| offer(record, heights));
+            // Its nodes may be behind.
+            let through = self.chain.head - 1 - if self.rng.one_in(10) { self.rng.u64(..5) } else { 0 };
+            seen.commits = RecentCommits::Absent(self.chain.commits.find_absence(through, heights));
+        }
         match &record.phase {
             Phase::Active(holder) => {
                 let gone = self.members.iter().all(|member| member.pod.uid != holder.pod.uid);

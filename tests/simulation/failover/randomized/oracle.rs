@@ -134,6 +134,12 @@ impl Oracle {
         voted(Step::Prevote) && voted(Step::Precommit)
     }
 
+    /// Whether the key has a precommit in this round, for a block or for nil.
+    pub fn has_precommitted(&self, height: u64, round: u32) -> bool {
+        let all = usize::try_from(height).ok().and_then(|index| self.log.get(index));
+        all.is_some_and(|all| all.signed.iter().any(|(of, step, _)| (*of, *step) == (round, Step::Precommit)))
+    }
+
     /// Checks a write of the record.
     pub fn written(&mut self, now: u64, head: u64, old: &Record, new: &Record, cause: Option<Cause>) {
         if new.progress() <= old.progress() {
@@ -185,6 +191,7 @@ const fn name(proof: &Proof) -> &'static str {
     match proof {
         Proof::SignerRefuses => "SignerRefuses",
         Proof::WindowFrozen => "WindowFrozen",
+        Proof::AbsentFromCommits => "AbsentFromCommits",
         Proof::KubeletConfirmed(_) => "KubeletConfirmed",
         Proof::NodeOff(_) => "NodeOff",
         Proof::JobSucceeded => "JobSucceeded",

@@ -1,7 +1,9 @@
 //! The parameters of a run, drawn by the seed, and the possible flaws of the protocol.
 
 use fastrand::Rng;
-use mainstay_signing::{HandOver, Height, LaunchedSigner, Share, Timing, signing::Limits};
+use mainstay_signing::{
+    HandOver, Height, LaunchedSigner, Share, Timing, renewal::choose_heights, signing::Limits,
+};
 
 use super::faults::Fault;
 use crate::failover::mutations::Mutation;
@@ -114,6 +116,10 @@ pub struct Parameters {
     pub failing: u64,
     /// How many heights a signer owns ahead of the chain.
     pub window: u64,
+    /// How many heights a commit renews, and from when on Mainstay offers that (milliseconds).
+    pub renewal: Option<(u64, u64)>,
+    /// One precommit in so many is left out of its commit.
+    pub left_out: u64,
     /// How often a signer reads the record (milliseconds).
     pub every: u64,
     pub share: Share,
@@ -159,6 +165,8 @@ impl Parameters {
             block: rng.u64(1_000..=6_000),
             failing: rng.u64(2..=20),
             window: rng.u64(4..=40),
+            renewal: None,
+            left_out: 0,
             every: [500, 500, 1_000, 2_000][rng.usize(..4)],
             share: if third { Share::Third } else { Share::Small },
             launcher: launches.then_some(timing),
@@ -173,6 +181,11 @@ impl Parameters {
             faults,
             once: false,
         };
+        if flaw == Flaw::NONE && !launches && !third && !rng.one_in(4) {
+            let from = if rng.one_in(3) { rng.u64(..FAULTS_END) } else { 0 };
+            parameters.renewal = Some((choose_heights(parameters.block, parameters.window), from));
+            parameters.left_out = [0, 50, 3][rng.usize(..3)];
+        }
         flaw.fits(&mut parameters);
         parameters
     }
@@ -180,7 +193,10 @@ impl Parameters {
     /// Only this fault, once, with two members and the default window.
     pub fn single_fault(rng: &mut Rng, fault: Fault, launches: bool) -> Self {
         let timing = Timing { hold: 10_000, drift: 100, margin: 500 };
+        let drawn = Self::draw(rng, Flaw::NONE);
         Self {
+            renewal: (!launches).then(|| (choose_heights(drawn.block, 20), 0)),
+            left_out: 0,
             members: 2,
             failing: 20,
             window: 20,
@@ -195,7 +211,7 @@ impl Parameters {
             false_observations: 0,
             faults: vec![fault],
             once: true,
-            ..Self::draw(rng, Flaw::NONE)
+            ..drawn
         }
     }
 

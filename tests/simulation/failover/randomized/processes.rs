@@ -1,8 +1,9 @@
 //! The processes of members: launchers, and remote signers that decide as in production.
 
 use mainstay_signing::{
-    Holder, Phase, Record,
-    signing::{self, Act, Ask},
+    Height, Holder, Phase, Record,
+    renewal::choose_reserve,
+    signing::{self, Act, Ask, Step},
 };
 
 use super::{
@@ -29,7 +30,8 @@ impl Cluster {
     }
 
     pub fn remote_signer_sees(&mut self, which: usize, record: &Record, version: u64) {
-        let (limits, mutation) = (self.parameters.limits(), self.parameters.flaw.mutation());
+        let (mut limits, mutation) = (self.parameters.limits(), self.parameters.flaw.mutation());
+        limits.window = choose_reserve(limits.window, record.renewed_heights(), self.processes[which].uncommitted);
         let asked = self.processes[which].asked;
         if std::mem::take(&mut self.processes[which].fresh) {
             mutation.starts(self.remote_signer(which), record);
@@ -48,6 +50,19 @@ impl Cluster {
             }
         }
         if persists { self.keep(which, after) } else { self.after(which, after) }
+    }
+
+    pub fn is_shown(&mut self, which: usize, through: u64) {
+        let Some((heights, _)) = self.parameters.renewal else { return };
+        let (absence, limits) = (self.chain.commits.find_absence(through, heights), self.parameters.limits());
+        let event = if absence.commits < heights {
+            self.processes[which].uncommitted = 0;
+            signing::Event::Committed(Height(through - absence.commits))
+        } else {
+            signing::Event::Absent(absence)
+        };
+        let signer = self.remote_signer(which);
+        *signer = signing::step(signer, &event, &limits).0;
     }
 
     fn page(&mut self, which: usize, lockout: signing::Lockout) {
@@ -93,6 +108,7 @@ impl Cluster {
     fn signs(&mut self, which: usize, ask: &Ask) {
         let key = self.remote_signer(which).disk.last.as_ref().map(|last| last.key).expect("what it signed");
         self.log(|_| format!("process {which} signs {:?} in term {}", ask.at, key.term.epoch.0));
+        self.processes[which].uncommitted += u64::from(ask.at.step == Step::Precommit);
         self.oracle.signature(self.now, self.chain.head, key, ask);
     }
 
@@ -185,7 +201,7 @@ impl Cluster {
         }
         if runs {
             let head = self.chain.head;
-            self.oracle.signs(self.now, head, record.term, mainstay_signing::Height(head + 1));
+            self.oracle.signs(self.now, head, record.term, Height(head + 1));
         }
         match wish {
             Some(next) if self.processes[which].writes == 0 && !self.processes[which].stopping => {

@@ -152,6 +152,7 @@ pub fn update_memory(of: &Controller, group: &FailoverGroup, reads: &Reads, memo
     let (ctx, now, record) = (&of.ctx, of.ctx.clock.mono(), reads.record());
     if let Some(record) = record {
         memory.note(record, now);
+        memory.note_claims(record, super::find_polled_head(ctx, group));
         of.note_machine(record, &reads.machine, memory);
         if let Phase::Active(holder @ Holder { boot: Some(_), .. }) = &record.phase
             && let HolderPod::Running { waiting } =
