@@ -96,7 +96,7 @@ impl Chain {
                     said = words;
                 }
                 Some(Ok(())) if !said.is_empty() => {
-                    info!("the node's RPC answers again");
+                    info!("the node's commits can be read again");
                     said.clear();
                 }
                 Some(Ok(())) | None => {}

@@ -53,6 +53,8 @@ pub struct DurableGuard<M> {
     begun: ObservedHead,
     /// When a request for a height beyond the chain was logged last.
     reported: Option<u64>,
+    /// Why the last request was refused, if it was.
+    refusal: Option<Refusal>,
     /// The zero of [`Self::ticks`].
     clock: Instant,
     /// The last precommits of this process.
@@ -116,6 +118,7 @@ impl<M: Medium> DurableGuard<M> {
             own: None,
             begun,
             reported: None,
+            refusal: None,
             clock: Instant::now(),
             made: VecDeque::new(),
             precommitted_at: 0,
@@ -255,7 +258,10 @@ impl<M: Medium> DurableGuard<M> {
 
     /// The height that the ceiling has to reach next. A height that is far above it is reached in several steps.
     fn sought(&self) -> Height {
+        let last = self.gate.disk.last.as_ref().map(|last| last.at.height);
         match self.gate.hold() {
+            // Its predecessor has stopped right here. A node does not repeat a refused request, and the chain may need that vote.
+            Some(hold) if self.asked == Height(0) && last == Some(hold.start) => hold.start.plus(1),
             Some(hold) if self.is_there(self.asked) => self.asked.min(hold.ceiling.plus(self.limits.jump)),
             _ => self.asked,
         }
@@ -319,6 +325,14 @@ impl<M: Medium> DurableGuard<M> {
         if describe(&next) != describe(&self.gate) {
             messages::part(&next.part);
         }
+        // Commits above its ceiling could have been those of a successor. Now they are its own, and are checked first.
+        if let (Some(before), Some(after), Some(head), Some(first)) =
+            (self.gate.hold(), next.hold(), self.head, &mut self.first)
+            && after.ceiling > before.ceiling
+            && head.height > before.ceiling.plus(1)
+        {
+            first.begin_again();
+        }
         if next.part != self.gate.part && next.hold().is_some_and(|hold| !self.is_read(hold.term)) {
             self.wanted.notify_one();
         }
@@ -365,7 +379,7 @@ impl<M: Medium> DurableGuard<M> {
         let answer = if answer == Answer::Sign && self.waits() { Answer::Refuse(Refusal::Unread) } else { answer };
         match answer {
             Answer::Sign => {
-                self.gate = next;
+                (self.gate, self.refusal) = (next, None);
                 self.keep(asked.sign_bytes.to_vec());
                 if let Err(error) = self.signature_log.add(&self.line(asked, at, content)) {
                     (self.die)(&error);
@@ -377,6 +391,14 @@ impl<M: Medium> DurableGuard<M> {
             Answer::Repeat => SigningDecision::SignAgain(self.store.kept().sign_bytes.clone()),
             Answer::Refuse(why) => {
                 self.counts.refused(why);
+                if self.refusal.replace(why) != Some(why) {
+                    info!(
+                        height = at.height.0,
+                        reason = why.name(),
+                        "refusing to sign: {}",
+                        messages::refusal(why)
+                    );
+                }
                 if matches!(why, Refusal::AboveWindow | Refusal::NotHolder) || why == Refusal::Jump && there {
                     self.hurry.notify_one();
                 }

@@ -35,6 +35,11 @@ impl First {
         }
     }
 
+    /// The next signature waits as a first one does.
+    pub const fn begin_again(&mut self) {
+        (self.read, self.asked) = (None, None);
+    }
+
     /// Whether all existing commits of this signing term were read.
     pub fn is_read(&self, term: Term) -> bool {
         self.read == Some(term)

@@ -42,7 +42,7 @@ pub async fn follow<M: Medium, R: Registry>(
             let words = error.to_string();
             if words != said {
                 warn!(
-                    "{words}; signing continues up to the confirmed ceiling, and for as long as commits renew its heights"
+                    "{words}; an active signer goes on up to the confirmed ceiling, and for as long as commits renew its heights"
                 );
             }
             said = words;

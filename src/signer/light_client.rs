@@ -157,8 +157,8 @@ impl LightClient<'_> {
     fn make_set(&self, validators: &[Validator]) -> Result<Set, Unverified> {
         let total: u128 = validators.iter().map(|one| u128::from(one.power)).sum();
         let own: u128 = validators.iter().filter(|one| one.key == self.key).map(|one| u128::from(one.power)).sum();
-        if total > u128::from(Set::MAX_TOTAL_VOTING_POWER) {
-            return Err(Unverified::Invalid("their validators have more power than a chain allows"));
+        if total == 0 || total > u128::from(Set::MAX_TOTAL_VOTING_POWER) {
+            return Err(Unverified::Invalid("the validators have no power, or more than a chain allows"));
         }
         if own * 3 >= total {
             return Err(Unverified::Invalid("the key has a third of the voting power, or more"));

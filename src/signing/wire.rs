@@ -105,7 +105,7 @@ fn renewal_in(of: &SigningRenewal) -> Result<Renewal, Unreadable> {
         let Some(key) = key else {
             return wrong("renewal.trustedValidators", "has a key that is not 64 hexadecimal digits");
         };
-        Ok(Validator { key, power: read("renewal.trustedValidators", one.power)? })
+        Ok(Validator { key, power: read("renewal.trustedValidators.power", one.power)? })
     };
     let trusted = TrustedValidators {
         height: Height(read("renewal.trustedHeight", of.trusted_height)?),

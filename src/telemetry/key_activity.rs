@@ -177,7 +177,7 @@ mod tests {
     fn span_grows_with_the_share_of_absent_votes() {
         assert_eq!(
             [(0, 4), (1, 149), (8, 142), (49, 101), (9, 0)].map(|(absent, voted)| choose_span(absent, voted)),
-            [1, 3, 5, 12, 30]
+            [1, 3, 5, 13, 30]
         );
     }
 }

@@ -114,7 +114,7 @@ const STATES: &[State] = &[
         file: "fleet/signatures.rs",
         name: "Signatures",
         stored: "keys",
-        derived: "newest group",
+        derived: "newest group pulse",
         lost: &[
             ("usual_absence", "each key stores how many others were absent at its last signature"),
             ("term_began", "the misses of a new signer count from a later block, which only delays"),

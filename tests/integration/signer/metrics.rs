@@ -109,7 +109,7 @@ fn unknown_requests_are_all_counted_and_seldom_logged() {
 fn assert_documented(page: &str) {
     let documentation = include_str!("../../../docs/failover/signer.md");
     let names: Vec<_> = page.lines().filter_map(|line| line.strip_prefix("# TYPE mainstay_gate_")).collect();
-    // All 16 have a value by now; metrics without one are omitted.
+    // All 17 have a value by now; metrics without one are omitted.
     assert_eq!(names.len(), 17, "{page}");
     for name in names {
         let (name, kind) = name.split_once(' ').unwrap();

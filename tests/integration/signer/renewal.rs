@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex};
 
-use mainstay_signer::{SigningDecision, chain::Chain, privval::message::PRECOMMIT};
+use mainstay_signer::{SigningDecision, chain::Chain, durable_guard::lock, privval::message::PRECOMMIT};
 use mainstay_signing::{
     Event, Height,
     renewal::{Renewal, RenewalOffer},
@@ -13,7 +13,7 @@ use super::{
     CHAIN, key,
     support::{
         signed_chain::{OWN, SignedChain, connect},
-        stepped_signer::SteppedSigner,
+        stepped_signer::{Disk, SteppedSigner},
     },
 };
 
@@ -90,6 +90,41 @@ async fn process_after_a_killed_one_misses_five_blocks() {
     let Member { chain, record, .. } = Member::start().await;
     let mut next = Member::boot(2, chain, record);
     assert_eq!((next.run(5, true).await, next.run(20, true).await), (0, 20));
+}
+
+#[tokio::test]
+async fn process_after_a_clean_stop_signs_its_first_request() {
+    let (record, disk, folder) = (Records::adopted(5), Disk::default(), Arc::new(tempfile::tempdir().unwrap()));
+    record.offer("a");
+    let mut first = SteppedSigner::start("a", 1, &disk, &folder);
+    let _ = first.prevote(6, 1);
+    first.read_record(&record).unwrap();
+    assert_eq!(first.prevote(6, 1), SigningDecision::Sign);
+    lock(&first.guard).stop();
+    first.read_record(&record).unwrap();
+
+    let mut next = SteppedSigner::start("a", 2, &disk, &folder);
+    next.read_record(&record).unwrap();
+    assert_eq!(next.prevote(7, 1), SigningDecision::Sign);
+}
+
+#[tokio::test]
+async fn commits_that_passed_its_ceiling_are_checked_before_it_signs_again() {
+    let mut member = Member::start().await;
+    lock(&member.signer.guard).watched();
+    member.reader.look(&member.signer.guard).await.unwrap();
+    member.record.set_reachable(false);
+    assert_eq!(member.run(8, false).await, 4);
+    // Another process signs with the key.
+    (0..3).for_each(|_| member.chain.lock().unwrap().add(&[]));
+    member.reader.look(&member.signer.guard).await.unwrap();
+
+    member.record.set_reachable(true);
+    member.signer.assert_refuses(27, "above the reserved heights");
+    member.signer.read_record(&member.record).unwrap();
+    member.signer.assert_refuses(27, "recent commits are checked first");
+    member.reader.look(&member.signer.guard).await.unwrap();
+    member.signer.assert_refuses(27, "locked out");
 }
 
 #[tokio::test]
