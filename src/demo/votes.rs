@@ -73,7 +73,9 @@ impl Votes {
         });
         let is_late = |name: &str| self.is_closed_early && Sha256::digest(format!("{name} {height}"))[0] < 0x52;
         let mut all: Vec<_> = others.chain(ours).collect();
-        all.iter_mut().for_each(|(name, votes)| *votes &= !is_late(name));
+        for (name, votes) in &mut all {
+            *votes &= !is_late(name);
+        }
         all
     }
 }

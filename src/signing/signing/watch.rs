@@ -3,6 +3,7 @@
 use super::{Gate, Hold, Known, Limits, Lockout, Part};
 use crate::{HandOver, Height, Phase, Record, Shut, renewal::Absence};
 
+#[expect(clippy::large_enum_variant, reason = "one exists at a time, and mostly has a record")]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Event {
     /// The API server returned the record, by a quorum read or in the answer to a write. There is only one request at a
@@ -22,6 +23,7 @@ pub enum Event {
 }
 
 /// What to do, in this order. A failed act ends the list; if it was `Persist`, it ends the process too.
+#[expect(clippy::large_enum_variant, reason = "one exists at a time, and mostly has a record")]
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Act {
     /// Make the disk of the returned state durable.

@@ -40,7 +40,9 @@ async fn absence_counts_the_canonical_commits_since_the_last_with_the_key() {
 async fn valid_commit_that_the_next_block_does_not_have_is_refused() {
     for (canonical, shown) in [(&[][..], &[OWN][..]), (&[OWN], &[])] {
         let mut chain = SignedChain::with_blocks(3);
-        [canonical, &[OWN], &[OWN]].into_iter().for_each(|absent| chain.add(absent));
+        for absent in [canonical, &[OWN], &[OWN]] {
+            chain.add(absent);
+        }
         chain.replace_commit(4, shown);
         assert_refused(&chain, &chain.trust(1), "not the one that the next block has").await;
     }

@@ -30,7 +30,7 @@ use std::sync::Arc;
 
 use mainstay_resources::FailoverGroup;
 use mainstay_signing::{
-    Record, decide,
+    decide,
     status::{RETRY, State, Status, TICK},
 };
 
@@ -131,12 +131,8 @@ impl Controller {
             && group.spec.handover.gate.is_some()
         {
             memory.renewal.ask(ctx, &group, seen).await;
-            if let Some(why) =
-                memory.renewal.obstacle.as_ref().filter(|_| record.is_some_and(Record::needs_absence))
-            {
-                *message = format!(
-                    "a failover without a seal would need a person, because {why}: `mainstay failover` begins a term that goes by its window instead"
-                );
+            if let Some(warning) = memory.renewal.warn(record) {
+                *message = warning;
             }
         }
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.keymanager.is_some() && is_held) {

@@ -39,6 +39,15 @@ impl RenewalCheck {
         (offer.verified_from.is_some() || nodes + other_sites? >= FIRST_WITNESSES).then(|| offer.clone())
     }
 
+    /// If the record has a renewal whose end could not be proven.
+    pub fn warn(&self, record: Option<&Record>) -> Option<String> {
+        let why = self.obstacle.as_ref().filter(|_| record.is_some_and(Record::needs_absence))?;
+        Some(format!(
+            "a failover without a seal would need a person, because {why}: `mainstay failover` begins a term that goes by its \
+             window instead"
+        ))
+    }
+
     pub async fn ask(&mut self, ctx: &Context, group: &FailoverGroup, seen: &Observation) {
         let (record, now) = (seen.record(), ctx.clock.mono());
         let every = if record.map_or(0, Record::renewed_heights) > 0 && self.obstacle.is_none() {
