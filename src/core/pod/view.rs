@@ -165,6 +165,7 @@ impl PodView {
             since,
             services: Services::Unread,
             switch,
+            is_owned_by_label: false,
             fails_its_probe: self.was_ready,
         }
     }

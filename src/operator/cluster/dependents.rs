@@ -12,7 +12,7 @@ use mainstay_core::pod::{
     PodView,
     label_admission::{BINDING, BINDINGS, GROUP, LABELS, VERSIONS, gives_label},
 };
-use mainstay_resources::NodeHealthPolicy;
+use mainstay_resources::{IN_ROTATION, NodeHealthPolicy};
 use serde_json::Value;
 
 use super::{objects::items, readiness::list_pods, scopes, services::selects_by};
@@ -42,15 +42,28 @@ pub async fn list_label_bindings(client: &Client) -> kube::Result<Option<(&'stat
     Ok(None)
 }
 
-/// `None` for the pod of an operator, whose template Mainstay cannot read.
-async fn has_label_in_template(client: &Client, pod: &PodView, label: &str) -> kube::Result<Option<bool>> {
+/// `None` for the pod of an operator, whose workload Mainstay cannot read.
+async fn read_owner(client: &Client, pod: &PodView) -> kube::Result<Option<Value>> {
     let owner =
         pod.owner.as_ref().filter(|of| ["StatefulSet", "ReplicaSet", "DaemonSet"].contains(&of.kind.as_str()));
     let Some(owner) = owner else { return Ok(None) };
     let kind = Request::new(format!("/apis/apps/v1/namespaces/{}/{}s", pod.namespace, owner.kind.to_lowercase()));
     let request = kind.get(&owner.name, &GetParams::default()).map_err(kube::Error::BuildRequest)?;
-    let workload = unless_absent(client.request::<Value>(request).await)?;
+    unless_absent(client.request(request).await)
+}
+
+async fn has_label_in_template(client: &Client, pod: &PodView, label: &str) -> kube::Result<Option<bool>> {
+    let workload = read_owner(client, pod).await?;
     Ok(workload.map(|workload| workload["spec"]["template"]["metadata"]["labels"][label] == "true"))
+}
+
+/// Whether its own workload selects the pod by the label of the rotation, as Kustomize's `commonLabels` brings about.
+pub async fn is_owned_by_label(client: &Client, pod: &PodView) -> kube::Result<bool> {
+    let Some(selector) = read_owner(client, pod).await?.map(|mut owner| owner["spec"]["selector"].take()) else {
+        return Ok(false);
+    };
+    Ok(selector["matchLabels"].get(IN_ROTATION).is_some()
+        || items(&selector["matchExpressions"]).any(|term| term["key"] == IN_ROTATION))
 }
 
 /// Says which Service the successor of a pod would join only through Mainstay, and what to do. `is_labelled`: whether a policy

@@ -52,7 +52,7 @@ mod volumes;
 pub mod watch;
 
 pub use claims::{StagingClaim, delete_claim, grow_claim, read_claim, read_claim_template};
-pub use dependents::{find_dependent_service, list_dependents, list_label_bindings};
+pub use dependents::{find_dependent_service, is_owned_by_label, list_dependents, list_label_bindings};
 pub use disruption_budgets::read_disruption_budgets;
 pub use failover::{Given, GroupRef, OrderState, order_failover, read_order};
 pub use images::{ContainerRestart, pull_image, restart_container, switch_image};

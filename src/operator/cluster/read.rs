@@ -14,7 +14,7 @@ use kube::{
     core::{PartialObjectMeta, Request},
 };
 use mainstay_core::{
-    pod::{Owner, Place, PodView, Rotation, Services},
+    pod::{Owner, Place, PodView, Rotation, Services, Switch},
     signal::Server,
     snapshot::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts},
 };
@@ -22,7 +22,7 @@ use mainstay_core::{
 use super::{
     Failed, GroupRef,
     call::{find, unsent},
-    failover, job, services,
+    dependents, failover, job, services,
 };
 
 /// The annotation that stops all actions. Its value is the reason.
@@ -75,7 +75,15 @@ pub async fn read_live(
             let Some(pod) = &found else { return Ok(PodFacts::Gone) };
             let mut facts = facts(pod, now, protected(pod));
             if let Some(services) = also.services.filter(|_| facts.rotation.place != Place::Nowhere) {
-                facts.rotation.services = Services::Read(services.read_endpoints(actuator, pod).await?);
+                let leaves_by_label = (facts.rotation.place, facts.rotation.switch) == (Place::In, Switch::Label);
+                let by_label = async {
+                    let read = || find("read the workload", dependents::is_owned_by_label(actuator, pod));
+                    Ok(leaves_by_label && read().await? == Some(true))
+                };
+                let (endpoints, is_owned_by_label) =
+                    try_join(services.read_endpoints(actuator, pod), by_label).await?;
+                facts.rotation =
+                    Rotation { services: Services::Read(endpoints), is_owned_by_label, ..facts.rotation };
             }
             Ok(PodFacts::Present(facts))
         };

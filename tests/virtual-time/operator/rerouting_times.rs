@@ -5,6 +5,7 @@ use std::time::Duration;
 use axum::Router;
 use http::StatusCode;
 use mainstay_demo::virtual_time::Interference;
+use mainstay_test_support::fleet::NAMESPACE;
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
@@ -44,6 +45,16 @@ async fn hung_node_of_two_leaves_within_15_s_at_any_point_of_the_interval() {
         assert_leaves_within(&scenario, POD, 15 * SECOND).await;
         scenario.operators[0].kill();
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn pod_whose_workload_selects_the_label_stays_in_its_service_and_is_restarted() {
+    let scenario = start_behind_service(2).await;
+    let selector = json!({"spec": {"selector": {"matchLabels": {"mainstay.dev/in-rotation": "true"}}}});
+    scenario.patch(&format!("/apis/apps/v1/namespaces/{NAMESPACE}/statefulsets/full-nodes"), &selector).await;
+    scenario.hang(POD);
+    scenario.wait_until_restarted(POD).await;
+    assert_eq!(scenario.steps(POD), ["restart"], "{}", scenario.describe());
 }
 
 #[tokio::test(start_paused = true)]

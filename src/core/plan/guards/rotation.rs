@@ -31,6 +31,11 @@ pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
             );
         }
     }
+    if rotation.is_owned_by_label {
+        return Blocked::because(
+            "its workload selects the pod by mainstay.dev/in-rotation, and would disown it: take that label out of the selector",
+        );
+    }
     if let Some(held) = stays(facts, rotation, step.stay, "in") {
         return Some(held);
     }

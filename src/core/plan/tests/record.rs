@@ -144,7 +144,7 @@ prop_compose! {
             Services::Unread
         };
         let switch = if gate { Switch::Gate } else { Switch::Label };
-        let rotation = Rotation { switch, place, by: "policy-1".into(), since: since * SECOND, services, fails_its_probe: false };
+        let rotation = Rotation { switch, place, by: "policy-1".into(), since: since * SECOND, services, is_owned_by_label: false, fails_its_probe: false };
         given = given.pod(|pod| pod.rotation = rotation);
         if pause {
             given.policy.limits.pause = vec!["release".into()];

@@ -36,6 +36,7 @@ pub(super) fn serving() -> Given {
     facts().with(|given| given.policy.escalation.reroute = Some(STEP)).pod(|pod| {
         pod.rotation = Rotation {
             fails_its_probe: false,
+            is_owned_by_label: false,
             switch: Switch::Label,
             place: Place::In,
             by: String::new(),

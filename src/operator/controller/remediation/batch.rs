@@ -1,6 +1,6 @@
 //! Changes the rotation of the pods that share the step of a remediation.
 
-use std::sync::Arc;
+use std::{collections::HashSet, sync::Arc};
 
 use futures::future::join_all;
 use mainstay_core::{
@@ -31,6 +31,7 @@ impl RunningRemediation<'_> {
         }
         let Ok(services) = ctx.list_services(&self.key.namespace).await else { return batch };
         let (mut others, until) = (Others::default(), ctx.clock.mono().plus(WITHIN));
+        let mut checked_owners = HashSet::new();
         for target in &round.snapshot().targets {
             let pod = &target.pod;
             if pod.uid == self.order.uid
@@ -48,6 +49,15 @@ impl RunningRemediation<'_> {
                 if !round.may_join_batch(step, target, &Live { peers, ..target.live.clone() }) {
                     continue;
                 }
+            }
+            // The pods of a batch may belong to other workloads than the target.
+            if let Some(owner) =
+                pod.owner.as_ref().filter(|of| step == Step::Reroute && !checked_owners.contains(&of.uid))
+            {
+                if cluster::is_owned_by_label(&ctx.clients.actuator, pod).await.unwrap_or(true) {
+                    continue;
+                }
+                checked_owners.insert(&owner.uid);
             }
             batch.push(Arc::clone(pod));
         }
