@@ -18,7 +18,7 @@ use crate::{
 
 pub(super) mod counted;
 pub(super) mod pulse;
-mod usual_absence;
+pub(super) mod usual_absence;
 pub(super) mod vote_accounts;
 
 /// Shortest time between two commits while all keys sign (milliseconds).
@@ -544,7 +544,7 @@ mod tests {
     use crate::snapshot::GroupView;
     use crate::{
         fleet::{
-            TargetKey,
+            Beat, TargetKey,
             testing::{network, pod, policy},
         },
         pod::PodView,
@@ -579,17 +579,18 @@ mod tests {
     /// A group of `a` and `b`, whose key has signed the commits up to `signed_until`, and none of the next up to `last`. `a` is
     /// the signer, and from `handover` on `b`. Returns the pods for which a failover is due.
     fn due_for_failover(has_ready_standby: bool, signed_until: u64, handover: u64, last: u64) -> Vec<String> {
-        due_above_floor(0, has_ready_standby, signed_until, handover, last)
+        due_above_floor(0, &[], has_ready_standby, signed_until, handover, last)
     }
 
     #[test]
     fn new_signer_misses_nothing_below_its_floor() {
-        assert_eq!(due_above_floor(110, true, 10, 12, 110), [""; 0]);
-        assert_eq!(due_above_floor(110, true, 10, 12, 150), ["b"]);
+        assert_eq!(due_above_floor(110, &[], true, 10, 12, 110), [""; 0]);
+        assert_eq!(due_above_floor(110, &[], true, 10, 12, 150), ["b"]);
     }
 
     fn due_above_floor(
         floor: u64,
+        pulse: &[Beat],
         has_ready_standby: bool,
         signed_until: u64,
         handover: u64,
@@ -625,6 +626,9 @@ mod tests {
             let (time, absent) = (now.0.cast_signed(), 51 - voted.len());
             fleet.file_commit(&key, &Votes { height, time, voted, absent }, now);
         }
+        for beat in pulse {
+            fleet.file_pulse(&key, "a", *beat);
+        }
         let targets = fleet.snapshot(&key, Mono(6_000 * last), crate::signal::Server(0)).unwrap().targets;
         targets.into_iter().filter(|of| !of.facts.triggers.is_empty()).map(|of| of.facts.pod).collect()
     }
@@ -634,6 +638,17 @@ mod tests {
         assert_eq!(due_for_failover(true, 10, u64::MAX, 14), ["a"]);
         assert_eq!(due_for_failover(true, 10, u64::MAX, 13), [""; 0]);
         assert_eq!(due_for_failover(false, 10, u64::MAX, 14), [""; 0]);
+    }
+
+    #[test]
+    fn one_miss_is_enough_only_while_the_node_is_silent_or_has_just_crashed() {
+        use Beat::{Answered, Closed, Unanswered};
+        let is_due =
+            |pulse: &[Beat], misses: u64| !due_above_floor(0, pulse, true, 10, u64::MAX, 10 + misses).is_empty();
+        assert!(is_due(&[Unanswered; 2], 1) && is_due(&[Closed, Answered], 1));
+        assert!(!is_due(&[Unanswered; 9], 0) && !is_due(&[Closed], 0), "it still signs");
+        assert!(!is_due(&[Unanswered], 3) && !is_due(&[Unanswered, Unanswered, Answered], 3));
+        assert!(!is_due(&[&[Closed][..], &[Answered; 9]].concat(), 3));
     }
 
     #[test]

@@ -309,7 +309,7 @@ fn relayer_is_left_alone_for_a_node_whose_policy_only_observes() {
     let report = run_keeping_the_promises(&format!(
         "{fleet}, events: [{{fault: stalled}}], expect: alert, causes: [Upstream, Stalled], for: 12m"
     ));
-    assert_eq!((report.restarts, report.pages.is_empty()), (0, false), "{report:#?}");
+    assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
 }
 
 #[test]
