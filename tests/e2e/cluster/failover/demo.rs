@@ -18,13 +18,13 @@ use super::{
     unprotected::by_hand,
 };
 
-/// The window. With half a second per block, a signer continues for half a minute without the API server.
-const WIDE: u64 = 60;
+/// For so many blocks, half a minute, the signer is cut off and signs on.
+const CUT_OFF_FOR: u64 = 60;
 
 #[test]
 #[ignore = "needs the local cluster of two nodes"]
 fn failover_from_a_lost_machine_that_keeps_signing() {
-    let group = Group::unsigned("demo", "fenced", &[]).with_window(WIDE);
+    let group = Group::unsigned("demo", "fenced", &[]);
     let punishes = if group.kind.rest().is_some() { " that punishes double signatures" } else { "" };
     say(&format!(
         "five validators on a chain{punishes}; the fifth has failover: one key, two members on two nodes"
@@ -50,19 +50,32 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
     say("but its node still has its peers, and continues to sign");
     let (kubelet, lost) = (Frozen::process(component_pid("kubelet-1")), now());
     cut(&group, true);
-    report_progress(&group, lost);
+    wait_at_most("a failover", PATIENCE, || {
+        group.record().filter(|record| matches!(record.phase, Phase::Revoking { .. }))
+    })
+    .expect("an order of the policy");
+    say(
+        "the policy orders a failover; but commits still have the key, so no other member may sign, and none needs to",
+    );
+    group.wait_for_blocks(CUT_OFF_FOR);
+    assert_eq!(group.epoch(), 1);
+    say("now its node and its signer freeze, too");
+    let (frozen, frozen_at) =
+        (["node", "gate"].map(|container| Frozen::process(group.pid("a", container))), now());
+    report_progress(&group, frozen_at);
     let handover = group.wait_for_handover("b", 1);
     let first = handover.first.clone();
     say(&format!(
-        "b signs height {}, {:.1} s after the decision; a had signed up to {}, and reserved up to {}",
+        "b signs height {}, {:.1} s later; a had signed up to {}, and can never sign above {}",
         first.height,
-        seconds(handover.after),
+        seconds(first.at - frozen_at),
         handover.head,
         handover.floor,
     ));
     group.wait_for_blocks(10);
 
     say("the machine comes back: its signer reads that its term is over");
+    drop(frozen);
     cut(&group, false);
     kubelet.thaw();
     group.wait_until_caught_up("a");
@@ -73,8 +86,8 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
     }
     group.check();
     let fenced = format!(
-        "with Mainstay: no height is signed by both; b signs {:.1} s after the decision",
-        seconds(handover.after)
+        "with Mainstay: no height is signed by both; b signs {:.1} s after a has frozen",
+        seconds(first.at - frozen_at)
     );
     say(&fenced);
     drop(group);
@@ -97,12 +110,8 @@ fn failover_from_a_lost_machine_that_keeps_signing() {
         Panel {
             title: fenced,
             lines: &lines,
-            instants: vec![
-                (lost, "lost".into()),
-                (handover.decided, "decided".into()),
-                (first.at, "b signs".into()),
-            ],
-            heights: vec![(handover.floor, format!("a reserved up to {}", handover.floor))],
+            instants: vec![(lost, "cut off".into()), (frozen_at, "frozen".into()), (first.at, "b signs".into())],
+            heights: vec![(handover.floor, format!("a cannot sign above {}", handover.floor))],
             since: lost - 5_000,
         },
         Panel {

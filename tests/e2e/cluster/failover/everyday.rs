@@ -1,8 +1,9 @@
 //! The most common cases: an ordered switch, a killed signer, and a frozen machine.
 
+use mainstay_signing::{Phase, Proof};
 use mainstay_test_support::cluster::control::signal;
 
-use super::{frozen::Frozen, group::Group};
+use super::{conformance::Write, frozen::Frozen, group::Group};
 
 #[test]
 #[ignore = "needs the local cluster of two nodes"]
@@ -41,11 +42,11 @@ fn frozen_machine_cannot_sign_after_it_resumes() {
     let group = Group::new("frozen", "node frozen");
     group.wait_for_blocks(4);
     let machine = Frozen::machine(&group, "a", 1);
-    let ceiling = group.record().expect("a record").ceiling.0;
     group.order(&["failover", "val", "--to", "b"]).expect("a failover");
     let handover = group.wait_for_handover("b", 1);
-    assert_eq!(handover.floor, ceiling, "the frozen signer has not sealed");
-    // It may still sign its reserved heights, but no others.
+    let is_absent = |write: &Write| write.record.phase == Phase::Fenced(Proof::AbsentFromCommits);
+    assert!(group.writes().iter().any(is_absent), "the frozen signer has not sealed");
+    // It may still sign its renewed heights, but no others.
     machine.thaw();
     group.wait_until_caught_up("a");
     let late = group.signatures().into_iter().filter(|line| line.member == "a" && line.at > handover.decided);

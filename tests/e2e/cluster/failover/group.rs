@@ -35,7 +35,6 @@ pub struct Group {
     /// The address of a validator that is not a member. It is known even while the API server is down.
     pub validator: String,
     pub homes: PathBuf,
-    window: u64,
     pub kind: Kind,
     pub shape: Shape,
     pub label: &'static str,
@@ -92,7 +91,7 @@ impl Group {
         let identity =
             mainstay(&["identity", &key, "--chain", &scenario.namespace]).expect("a name").trim().to_owned();
         let validator = chain::validator(&scenario.namespace);
-        let group = Self { scenario, identity, validator, homes, window: WINDOW, kind, shape, label };
+        let group = Self { scenario, identity, validator, homes, kind, shape, label };
         group.scenario.kubectl(&["create", "secret", "generic", "signer", "--from-file", &key]);
         for member in ["a", "b"] {
             let folder = group.state(member);
@@ -110,18 +109,13 @@ impl Group {
         group
     }
 
-    /// Sets the window. The signing record must still be empty.
-    pub fn with_window(mut self, window: u64) -> Self {
-        self.window = window;
-        let patch = format!(r#"{{"spec":{{"window":{window}}}}}"#);
-        kubectl(&["patch", "sid", &self.identity, "--type=merge", "-p", &patch]).expect("a window");
-        self
-    }
-
-    /// Initializes the signing record, and waits until `a` signs.
+    /// Initializes the signing record, and waits until `a` signs, and until commits renew the heights of a remote signer.
     pub fn begin(&self) {
         self.init();
         self.wait_for_signature("a", 0);
+        if !self.shape.has_key() {
+            wait_for("commits to renew its heights", || self.record()?.renewal);
+        }
     }
 
     /// Initializes the signing record.
@@ -227,7 +221,7 @@ impl Group {
 
     /// The writes of the signing record that violate the protocol.
     pub fn illegal_writes(&self) -> Vec<String> {
-        conformance::illegal_writes(&self.writes(), &conformance::operator(&self.scenario.system), self.window)
+        conformance::illegal_writes(&self.writes(), &conformance::operator(&self.scenario.system), WINDOW)
     }
 
     /// The signatures that violate the protocol.

@@ -3,7 +3,7 @@
 use std::fs;
 
 use mainstay_signing::Phase;
-use mainstay_test_support::cluster::control::{component_pid, now, signal, wait_for};
+use mainstay_test_support::cluster::control::{component_pid, signal, wait_for};
 
 use super::{
     frozen::{Frozen, keep_fault},
@@ -66,32 +66,15 @@ fn killed_kubelet_does_not_interrupt_signing() {
 
 #[test]
 #[ignore = "needs the local cluster of two nodes"]
-fn signer_uses_its_reserved_heights_during_an_api_outage_and_resumes() {
+fn signer_signs_on_during_an_api_outage() {
     let group = Group::new("outage", "API server away");
-    group.wait_for_blocks(4);
+    let first = group.wait_for_blocks(4);
     let server = Frozen::process(component_pid("kube-apiserver"));
-    let gone = now();
-    keep_fault(120);
-    wait_for("the signer to stop at the end of its window", || {
-        let last = group.signatures().iter().map(|line| line.height).max()?;
-        (group.wait_for_blocks(0) > last + WINDOW).then_some(())
-    });
-    let lines = group.signatures();
-    let last = lines.iter().max_by_key(|line| line.height).expect("a signature").clone();
-    let during = lines.iter().filter(|line| line.at > gone).map(|line| line.height);
-    let during = during.collect::<std::collections::BTreeSet<_>>().len();
-    let back = server.thaw();
-    let ceiling = wait_for("the record", || group.record()).ceiling.0;
-    assert!(during >= 3, "{during} heights were signed during the outage");
-    let first = wait_for("it to sign again", || group.signatures().into_iter().find(|line| line.at > back));
-    println!(
-        "API server away: {during} heights signed meanwhile, up to {}; {} ms after its return the signer signs {} \
-        (ceiling then {ceiling})",
-        last.height,
-        first.at - back,
-        first.height
-    );
-    assert_eq!(first.boot, last.boot, "the same process");
+    let last = group.wait_for_blocks(10 * WINDOW);
+    server.thaw();
+    assert!(wait_for("the record", || group.record()).floor.0 < first);
+    assert_eq!(group.holes().into_iter().filter(|height| (first..last).contains(height)).count(), 0);
+    assert!(group.signatures().iter().any(|line| line.height >= last));
     group.check();
 }
 
@@ -128,7 +111,7 @@ fn parent(pid: u32) -> u32 {
 
 #[test]
 #[ignore = "needs the local cluster of two nodes"]
-fn revoked_signer_stays_within_its_reserved_heights_during_an_api_outage() {
+fn revoked_signer_stays_below_the_next_floor_during_an_api_outage() {
     let group = Group::new("middle", "API server away during the handover");
     group.wait_for_blocks(4);
     let signer = revoked_while_frozen(&group);
@@ -147,7 +130,7 @@ fn revoked_signer_stays_within_its_reserved_heights_during_an_api_outage() {
         during.last(),
         handover.first.at - back,
     );
-    assert!(!during.is_empty(), "the revoked signer continues in its window");
+    assert!(!during.is_empty(), "the revoked signer continues");
     assert!(during.last().is_some_and(|last| *last <= handover.floor), "{during:?} beyond {}", handover.floor);
     group.check();
 }

@@ -22,7 +22,7 @@ pub enum Violation {
     TwoOwners { height: u64, owners: BTreeSet<(u64, String, String)> },
     /// A signature in a term without a record.
     NoSuchEpoch { epoch: u64, height: u64 },
-    /// A signature at or below the floor of its term, or above the highest ceiling.
+    /// A signature at or below the floor of its term, or above both the highest ceiling and all that commits can have renewed.
     OutsideTheWindow { epoch: u64, height: u64, floor: u64, ceiling: u64 },
     /// A signature above the last height that its term could have signed, according to the record at its end.
     AboveTheBound { epoch: u64, height: u64, bound: u64 },
@@ -53,6 +53,8 @@ pub fn ranges(lines: &[Line]) -> BTreeMap<(u64, String, String), (u64, u64)> {
 struct Owned {
     floor: u64,
     ceiling: u64,
+    /// How far a process may go beyond one of its precommits.
+    renewed: u64,
     bound: Option<u64>,
 }
 
@@ -82,15 +84,19 @@ pub fn violations(lines: &[Line], writes: &[Write]) -> Vec<Violation> {
 fn against_records(lines: &[Line], records: &[Record]) -> Vec<Violation> {
     let owned = owned(records);
     let mut violations = conflicts(lines);
-    for Line { epoch, height, activation, .. } in lines {
+    let precommits: BTreeSet<_> =
+        lines.iter().filter(|line| line.kind == "precommit").map(|line| (&line.boot, line.height)).collect();
+    for Line { epoch, height, activation, boot, .. } in lines {
         let (epoch, height) = (*epoch, *height);
         let activation = u128::from_str_radix(activation, 16).map_or_default(Activation);
         let term = Term { epoch: Epoch(epoch), activation };
-        let Some(Owned { floor, ceiling, bound }) = owned.get(&term) else {
+        let Some(Owned { floor, ceiling, renewed, bound }) = owned.get(&term) else {
             violations.push(Violation::NoSuchEpoch { epoch, height });
             continue;
         };
-        if height <= *floor || height > *ceiling {
+        let is_renewed =
+            precommits.range((boot, height.saturating_sub(*renewed))..(boot, height)).next().is_some();
+        if height <= *floor || height > *ceiling && !is_renewed {
             violations.push(Violation::OutsideTheWindow { epoch, height, floor: *floor, ceiling: *ceiling });
         }
         if let Some(bound) = bound.filter(|bound| height > *bound) {
@@ -104,9 +110,9 @@ fn owned(records: &[Record]) -> BTreeMap<Term, Owned> {
     let mut ranges = BTreeMap::<_, Owned>::new();
     for (index, record) in records.iter().enumerate() {
         let (floor, ceiling) = (record.floor.0, record.ceiling.0);
-        let range = ranges.entry(record.term).or_insert(Owned { floor, ceiling, bound: None });
-        // Until its end is recorded, commits may take a term to any height.
-        range.ceiling = range.ceiling.max(if record.renewed_heights() > 0 { u64::MAX } else { ceiling });
+        let range = ranges.entry(record.term).or_insert(Owned { floor, ceiling, renewed: 0, bound: None });
+        range.ceiling = range.ceiling.max(ceiling);
+        range.renewed = range.renewed.max(record.renewed_heights());
         let next = records.get(index + 1).filter(|next| next.term != record.term);
         range.bound = next.map(|next| if record.needs_absence() { next.floor.0 } else { record.bound().0 });
     }

@@ -136,9 +136,6 @@ impl Cluster {
             self.oracle.written(self.now, self.chain.head, &self.api.record, &next, cause);
         }
         let before = std::mem::replace(&mut self.api.record, next);
-        // A backup from before the renewal does not know of it. Then only the check of the chain after an adoption finds a signer
-        // that is cut off and signs on, and this simulation has no such check.
-        self.api.kept.take_if(|kept| kept.renewal.is_none() && self.api.record.renewal.is_some());
         self.api.before = Some((before, self.api.version));
         self.api.version += 1;
         if !self.faults_stopped && self.rng.one_in(6) {

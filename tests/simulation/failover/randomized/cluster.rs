@@ -41,6 +41,8 @@ pub struct Cluster {
     pub faults_stopped: bool,
     pub deadline: Option<Deadline>,
     pub restored: bool,
+    /// The head that the last adoption has declared.
+    pub adopted_at: u64,
     /// How many times an operator adopted the identity, or released a pod.
     pub interventions: u64,
     pub made: u64,
@@ -69,6 +71,7 @@ impl Cluster {
             faults_stopped: false,
             deadline: None,
             restored: false,
+            adopted_at: super::chain::BEGIN,
             interventions: 0,
             made: 0,
             log: log.then(Vec::new),

@@ -375,6 +375,7 @@ impl Cluster {
         let order = Order { wish: Kind::Adopt(floor), epoch, activation, accepted: false };
         if let Reply::Take(event) = fate(Some(&self.api.record), &order) {
             self.interventions += 1;
+            self.adopted_at = head.max(self.api.record.bound()).0;
             self.api.record = step(&self.api.record, event);
             self.api.version += 1;
             self.oracle.adopted();

@@ -9,9 +9,11 @@ use mainstay_resources::{
     AdoptOrder, InitOrder, MAINSTAY, OrderOutcome, ReleaseOrder, SigningOrderSpec, SwitchOrder,
 };
 use mainstay_signing::{
-    Activation, Epoch, HandOver, HolderPod, Next, Observed, Phase, Pod, Proof, RecentCommits, Record, Share,
+    Activation, Epoch, HandOver, Height, HolderPod, Next, Observed, Phase, Pod, Proof, RecentCommits, Record,
+    Share,
     candidates::Candidate,
     decide,
+    key_check::KeyCheck,
     orders::{Kind, queue::Request},
 };
 
@@ -101,7 +103,7 @@ impl Cluster {
         self.policy_orders(record);
         let seen = self.observes(record, waited);
         let mutation = self.parameters.flaw.mutation();
-        let head = mainstay_signing::Height(self.chain.head);
+        let head = Height(self.chain.head);
         let mut answers = Vec::new();
         let next = mutation.operates(record, head, |shown| {
             let decision = decide(&Observed { record: Ok(Some(shown.clone())), ..seen });
@@ -202,6 +204,15 @@ impl Cluster {
             // Its nodes may be behind.
             let through = self.chain.head - 1 - if self.rng.one_in(10) { self.rng.u64(..5) } else { 0 };
             seen.commits = RecentCommits::Absent(self.chain.commits.find_absence(through, heights));
+            // After a backup from before the renewal, only this check finds a signer that is cut off and signs on.
+            if record.awaits_first_term() && record.floor.0 > self.adopted_at {
+                let signed = (self.adopted_at + 1..=through).find(|height| self.chain.commits.has_key(*height));
+                seen.key_check = match signed {
+                    Some(height) => KeyCheck::Signed(Height(height)),
+                    None if through < record.floor.0 => KeyCheck::Running(record.floor),
+                    None => KeyCheck::Passed,
+                };
+            }
         }
         match &record.phase {
             Phase::Active(holder) => {

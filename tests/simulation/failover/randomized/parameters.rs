@@ -183,7 +183,7 @@ impl Parameters {
         };
         if flaw == Flaw::NONE && !launches && !third && !rng.one_in(4) {
             let from = if rng.one_in(3) { rng.u64(..FAULTS_END) } else { 0 };
-            parameters.renewal = Some((choose_heights(parameters.block, parameters.window), from));
+            parameters.renewal = Some((choose_heights(parameters.block, 0, parameters.window), from));
             parameters.left_out = [0, 50, 3][rng.usize(..3)];
         }
         flaw.fits(&mut parameters);
@@ -195,7 +195,7 @@ impl Parameters {
         let timing = Timing { hold: 10_000, drift: 100, margin: 500 };
         let drawn = Self::draw(rng, Flaw::NONE);
         Self {
-            renewal: (!launches).then(|| (choose_heights(drawn.block, 20), 0)),
+            renewal: (!launches).then(|| (choose_heights(drawn.block, 0, 20), 0)),
             left_out: 0,
             members: 2,
             failing: 20,
