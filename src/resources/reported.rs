@@ -373,6 +373,7 @@ words! {
         DuplicateKey,
         KeyMissing,
         UnknownRequest,
+        SignerCutOff,
         NotRestarted,
         NoStandby,
         ArbiterUnreachable,

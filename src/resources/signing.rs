@@ -118,6 +118,7 @@ pub struct SigningIdentityStatus {
 #[schemars(transform = open)]
 pub struct SigningRenewal {
     /// Number of heights that a commit renews. With 0, this term signs only up to its ceiling.
+    #[schemars(range(min = 0, max = 10_000))]
     pub heights: i64,
     /// The height of the block that had the trusted validators.
     pub trusted_height: i64,

@@ -56,6 +56,14 @@ pub struct Verified {
     pub absence: Absence,
 }
 
+/// The validators that several nodes have shown.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Agreed<'a> {
+    pub validators: TrustedValidators,
+    /// Those whose blocks follow from them; at least one.
+    pub nodes: Vec<&'a str>,
+}
+
 #[derive(Debug, thiserror::Error)]
 pub enum Unverified {
     #[error("a node's RPC failed: {0}")]
@@ -83,7 +91,50 @@ struct ValidatorPage {
     total: String,
 }
 
-impl LightClient<'_> {
+impl<'a> LightClient<'a> {
+    /// The newest validators that follow from the trusted ones. The first ones, which nothing can verify, need all nodes that
+    /// answer. `None` if none does.
+    pub async fn agree(
+        nodes: &[Self],
+        trusted: Option<&TrustedValidators>,
+    ) -> Result<Option<Agreed<'a>>, Unverified> {
+        let (shown, contradiction) = Self::read_all(nodes, trusted).await;
+        let heights = shown.iter().map(|(_, validators)| validators);
+        // Only later blocks can confirm the first validators.
+        let chosen = if trusted.is_some() {
+            heights.max_by_key(|of| of.height)
+        } else {
+            heights.min_by_key(|of| of.height)
+        };
+        let Some(validators) = chosen.cloned() else { return contradiction.map_or(Ok(None), Err) };
+        let shown = match trusted {
+            Some(_) => shown,
+            None => match Self::read_all(nodes, Some(&validators)).await {
+                (_, Some(contradiction)) => return Err(contradiction),
+                (confirmed, None) => confirmed,
+            },
+        };
+        let nodes: Vec<_> = shown.into_iter().map(|(node, _)| node).collect();
+        Ok((!nodes.is_empty()).then_some(Agreed { validators, nodes }))
+    }
+
+    /// The validators of each node's latest block, and why one is invalid. A node that does not answer contradicts nothing.
+    async fn read_all(
+        nodes: &[Self],
+        trusted: Option<&TrustedValidators>,
+    ) -> (Vec<(&'a str, TrustedValidators)>, Option<Unverified>) {
+        let answers = futures::future::join_all(nodes.iter().map(|node| node.read(trusted, Height(0), 1))).await;
+        let (mut shown, mut contradiction) = (Vec::new(), None);
+        for (client, answer) in nodes.iter().zip(answers) {
+            match answer {
+                Ok(verified) => shown.extend(verified.map(|verified| (client.node, verified.validators))),
+                Err(invalid @ Unverified::Invalid(_)) => contradiction = Some(invalid),
+                Err(Unverified::Failed(_) | Unverified::Missing(_)) => {}
+            }
+        }
+        (shown, contradiction)
+    }
+
     /// Verifies the latest block, and up to `depth` commits before it; `None` if that block is not above `known`, or older
     /// than the trusted validators. Without trusted validators, the block's own are believed.
     pub async fn read(

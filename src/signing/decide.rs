@@ -68,6 +68,8 @@ pub struct Observed {
     pub window: u64,
     /// By which commits would renew a remote signer's heights.
     pub renewal: Option<RenewalOffer>,
+    /// Whether nodes answer, none with commits that can be verified, and the chain does not need the key.
+    pub is_renewal_unverifiable: bool,
     /// What verified commits show of a signer that has not sealed.
     pub commits: RecentCommits,
     /// What proves that the former signer has stopped.
@@ -206,6 +208,7 @@ impl Default for Observed {
             head: None,
             window: 0,
             renewal: None,
+            is_renewal_unverifiable: false,
             commits: RecentCommits::Awaited,
             proof: None,
             no_proof: String::new(),
@@ -315,7 +318,12 @@ fn follow(seen: &Observed, record: &Record, holder: &Holder) -> Next {
     if let Some(why) = sites::find_reason_to_take_over(seen, record.term.epoch, member) {
         return Next::TakeOver(why);
     }
+    let is_remote = seen.sites.as_ref().is_some_and(|sites| sites.has_member(member));
     let how = match &seen.holder {
+        // Only a seal can end this term, so it ends while its signer runs. The same member goes on, by its window.
+        HolderPod::Running { .. } if seen.is_renewal_unverifiable && record.needs_absence() && !is_remote => {
+            return Next::Write(step(record, Event::Wanted { epoch: record.term.epoch }));
+        }
         HolderPod::Running { waiting } => {
             let around = Surroundings { head: seen.head, window: seen.window, waiting };
             return activate(seen, record, holder).unwrap_or_else(|| {

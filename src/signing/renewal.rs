@@ -113,9 +113,10 @@ impl Record {
     }
 }
 
-/// The heights of a renewal on a chain with this block time (milliseconds). A failover without a seal misses one more.
-pub fn choose_heights(block_time: u64, window: u64) -> u64 {
-    (COMMIT_LAG + SLACK.div_ceil(block_time.max(1))).max(FEWEST_HEIGHTS).min(window)
+/// The heights of a renewal on a chain with this block time (milliseconds), whose commits may lack a sound validator so many
+/// times in a row. A failover without a seal misses one more.
+pub fn choose_heights(block_time: u64, chance_misses: u64, window: u64) -> u64 {
+    (COMMIT_LAG + SLACK.div_ceil(block_time.max(1)).max(chance_misses)).max(FEWEST_HEIGHTS).min(window)
 }
 
 /// How many heights a signer reserves at once, with this many of its precommits since the last in a commit. A few keep a
@@ -130,8 +131,9 @@ mod tests {
 
     #[test]
     fn renewal_lasts_four_heights_or_four_seconds_beyond_the_lag_of_a_commit() {
-        let heights = [6_000, 3_000, 1_000, 400, 0].map(|block_time| choose_heights(block_time, 200));
+        let heights = [6_000, 3_000, 1_000, 400, 0].map(|block_time| choose_heights(block_time, 0, 200));
         assert_eq!(heights, [4, 4, 6, 12, 200]);
+        assert_eq!(choose_heights(6_000, 14, 200), 16, "chance alone must not stop a signer");
     }
 
     #[test]

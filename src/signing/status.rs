@@ -167,7 +167,7 @@ impl State {
 
     /// Whether no signature is missing: a member signs, or the key is not in use yet.
     pub const fn is_calm(self) -> bool {
-        matches!(self, Self::Held | Self::SignsOn | Self::NotBegun | Self::CheckingKey | Self::Left)
+        matches!(self, Self::Held | Self::NotBegun | Self::CheckingKey | Self::Left)
     }
 }
 

@@ -238,3 +238,53 @@ fn without_a_seal_only_the_last_member_has_the_files() {
     let gated = Record { hand_over: HandOver::Gate, ..record };
     assert_eq!(step(&gated, found(None, Share::Small, 60_000)).carried, None);
 }
+
+mod renewal {
+    use super::*;
+    use crate::{
+        candidates::Candidate,
+        renewal::{Renewal, RenewalOffer, TrustedValidators},
+        status::State,
+    };
+
+    fn offer(heights: u64, verified_from: Option<Height>) -> RenewalOffer {
+        let trusted = TrustedValidators { height: Height(7), validators: [].into() };
+        RenewalOffer { renewal: Renewal { heights, trusted }, verified_from }
+    }
+
+    /// A term that commits renew, whose signer runs.
+    fn observe() -> Observed {
+        let record = Record { claims: 1, ..step(&active(HandOver::Gate), Event::Renewable(offer(4, None))) };
+        let members = vec![Candidate { pod: record.holder().unwrap().pod.clone(), rank: Ok(0) }];
+        let holder = HolderPod::Running { waiting: String::new() };
+        Observed { record: Ok(Some(record)), members, holder, ..Observed::default() }
+    }
+
+    fn write(seen: &mut Observed) -> Record {
+        let Next::Write(record) = decide(seen).next else { panic!("no write: {:?}", decide(seen)) };
+        seen.record = Ok(Some(record.clone()));
+        record
+    }
+
+    #[test]
+    fn term_whose_commits_cannot_be_verified_is_followed_by_one_that_goes_by_its_window() {
+        let mut seen =
+            Observed { is_renewal_unverifiable: true, renewal: Some(offer(0, Some(Height(7)))), ..observe() };
+        let revoked = write(&mut seen);
+        seen.record = Ok(Some(Record { sealed: Some(revoked.ceiling), ..revoked }));
+        write(&mut seen);
+        let next = Record { claims: 1, ..write(&mut seen) };
+        assert_eq!((next.renewed_heights(), next.trusted_height()), (0, Some(Height(7))));
+        seen.record = Ok(Some(next));
+        assert!(matches!(decide(&seen).next, Next::Wait(_)));
+    }
+
+    #[test]
+    fn failover_that_waits_for_a_signer_which_signs_on_is_not_calm() {
+        let mut seen = Observed { commits: RecentCommits::Signed, ..observe() };
+        let record = seen.record.clone().unwrap().unwrap();
+        seen.record = Ok(Some(step(&record, Event::Wanted { epoch: record.term.epoch })));
+        let Next::Wait(status) = decide(&seen).next else { panic!("a write") };
+        assert!(status.state == State::SignsOn && !status.state.is_calm());
+    }
+}

@@ -47,6 +47,14 @@ pub fn find_next_step(group: &FailoverGroup) -> Option<&str> {
     Some(ready.message.trim_start_matches("No member signs. ")).filter(|step| !step.is_empty())
 }
 
+/// What one failure costs a group whose heights commits do not renew, and why they do not.
+pub fn explain_missing_renewal(group: &FailoverGroup) -> Option<&str> {
+    let status = group.status.as_ref().filter(|status| status.holder.is_some())?;
+    let message = &ConditionType::Renewing.find(&status.conditions).filter(|of| of.status == "False")?.message;
+    // Its first sentence says who signs.
+    Some(message.split_once(". ")?.1)
+}
+
 /// A line for each member that has a site: no other part of a status shows those of other clusters.
 pub fn describe_sites(group: &FailoverGroup) -> Vec<String> {
     let lines = group.spec.members.iter().filter_map(|member| {

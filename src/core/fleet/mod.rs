@@ -125,6 +125,7 @@ pub use rollouts::{TEMPLATES_EVERY, Template};
 pub use signatures::{
     CommitRequest, Votes,
     pulse::Beat,
+    usual_absence::count_chance_misses,
     vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
 };
 pub use watched::Watched;

@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use mainstay_analysis::incidents::{
     Account,
-    signer::{describe_signer, describe_sites, find_next_step},
+    signer::{describe_signer, describe_sites, explain_missing_renewal, find_next_step},
 };
 use mainstay_core::signal::text::line;
 use mainstay_resources::reported::ConditionType;
@@ -79,7 +79,7 @@ pub fn text_lines(state: &State, filter: &Filter, is_verbose: bool) -> Vec<(Opti
         for member in describe_sites(group) {
             say(None, &format!("  {member}"));
         }
-        if let Some(step) = find_next_step(group) {
+        if let Some(step) = find_next_step(group).or_else(|| explain_missing_renewal(group)) {
             say(None, &format!("  {step}"));
         }
     }

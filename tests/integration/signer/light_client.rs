@@ -102,3 +102,30 @@ async fn block_before_the_trusted_validators_is_ignored() {
     let trusted = SignedChain::with_blocks(9).trust(9);
     assert_eq!(read(&SignedChain::with_blocks(8), &trusted).await.unwrap(), None);
 }
+
+/// The height of the validators on which nodes with these chains agree, and how many of them do. An empty chain has no answer.
+async fn agree(
+    chains: &[&SignedChain],
+    trusted: Option<&TrustedValidators>,
+) -> Result<Option<(u64, usize)>, Unverified> {
+    let clients: Vec<_> = chains.iter().map(|chain| connect(&Arc::new(Mutex::new((*chain).clone())))).collect();
+    let node = |client| LightClient { client, node: "http://127.0.0.1:1", chain: CHAIN, key: *key().public() };
+    let agreed = LightClient::agree(&clients.iter().map(node).collect::<Vec<_>>(), trusted).await?;
+    Ok(agreed.map(|agreed| (agreed.validators.height.0, agreed.nodes.len())))
+}
+
+#[tokio::test]
+async fn one_node_that_lies_prevents_the_first_validators_and_cannot_replace_later_ones() {
+    let (behind, honest, silent) =
+        (SignedChain::with_blocks(4), SignedChain::with_blocks(6), SignedChain::default());
+    assert_eq!(agree(&[&honest, &behind, &silent], None).await.unwrap(), Some((4, 2)));
+    assert_eq!(agree(&[&silent], None).await.unwrap(), None);
+    for blocks in [2, 9] {
+        let mut forged = SignedChain::default();
+        (0..blocks).for_each(|_| forged.add_with(&[(OWN, 10), (7, 50), (8, 50)], &[]));
+        assert!(agree(&[&honest, &forged, &behind], None).await.is_err(), "{blocks}");
+        let trusted = Some(&honest.trust(1));
+        assert_eq!(agree(&[&honest, &forged, &behind], trusted).await.unwrap(), Some((6, 2)));
+        assert!(agree(&[&forged, &silent], trusted).await.is_err());
+    }
+}

@@ -257,6 +257,8 @@ spec:
                   heights:
                     description: Number of heights that a commit renews. With 0, this term signs only up to its ceiling.
                     format: int64
+                    maximum: 10000
+                    minimum: 0
                     type: integer
                   trustedHeight:
                     description: The height of the block that had the trusted validators.

@@ -42,13 +42,23 @@ impl UsualAbsence {
             self.changes.push_front(Change { voters_before: before.len(), left, returned });
             self.changes.truncate(SPANS[1]);
         }
-        let share = SPANS.map(|span| {
-            let sum =
-                |count: fn(&Change) -> usize| self.changes.iter().take(span).map(count).sum::<usize>() as u64;
-            WHOLE * sum(|of| of.left).min(sum(|of| of.returned)) / sum(|of| of.voters_before).max(1)
-        });
-        share[0].max(share[1])
+        self.find_share(SPANS[0]).max(self.find_share(SPANS[1]))
     }
+
+    fn find_share(&self, span: usize) -> u64 {
+        let sum = |count: fn(&Change) -> usize| self.changes.iter().take(span).map(count).sum::<usize>() as u64;
+        WHOLE * sum(|of| of.left).min(sum(|of| of.returned)) / sum(|of| of.voters_before).max(1)
+    }
+}
+
+/// The longest run of misses that chance explains, on a chain with these voters in its recent commits.
+pub fn count_chance_misses(commits: impl IntoIterator<Item = BTreeSet<String>>) -> u64 {
+    let mut absence = UsualAbsence::default();
+    for voters in commits {
+        absence.note(voters);
+    }
+    let (usual, mut odds) = (absence.find_share(SPANS[1]), Odds::default());
+    (0..u8::MAX).take_while(|_| odds.note_miss(usual, 0).is_none()).count() as u64
 }
 
 /// How much likelier the misses of one key are with a fault than by chance: Page's cumulative sum test, as a product.
@@ -86,5 +96,20 @@ impl Odds {
             return None;
         }
         Some(std::mem::take(&mut self.withheld))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_votes_that_come_and_go_make_misses_likely() {
+        let count = |is_absent: fn(u32, u32) -> bool| {
+            let voters = |height| (0..99).filter(|of| !is_absent(*of, height)).map(|of| of.to_string()).collect();
+            count_chance_misses((0..33).map(voters))
+        };
+        assert_eq!([count(|_, _| false), count(|of, _| of < 20), count(|of, height| of == height)], [0; 3]);
+        assert!((14..30).contains(&count(|of, height| (of + height) % 3 == 0)));
     }
 }

@@ -77,8 +77,11 @@ fn find_alert(
         return Some(FailoverAlert { kind: FailoverAlertKind::ArbiterUnreachable, title, text: message.clone() });
     }
     if silent >= SILENT {
-        let is_served = status.as_ref().is_ok_and(|status| !status.state.is_invalid());
-        let title = if is_served { "signing is interrupted" } else { "failover is not possible" };
+        let title = match status.as_ref().map(|status| status.state) {
+            Ok(State::SignsOn) => "a failover waits for a signer that is cut off",
+            Ok(state) if !state.is_invalid() => "signing is interrupted",
+            _ => "failover is not possible",
+        };
         let text = match status {
             Ok(status) => format!("{}: {}", status.state.name(), status.message),
             Err(error) => error.to_string(),
@@ -249,7 +252,7 @@ fn firing(
              names them and says why: check their key stores and passwords, and the clock of its machine"
         ),
     });
-    let unknown_request = memory.unknown_requests.pod.as_deref().map(describe_unknown_request);
+    let unknown_request = memory.signer_reports.unknown_request.as_deref().map(describe_unknown_request);
     let not_restarted = memory.not_restarted.clone().map(|text| FailoverAlert {
         kind: FailoverAlertKind::NotRestarted,
         title: "its former signer was not restarted",
@@ -296,6 +299,7 @@ fn firing(
         key,
         missing_key,
         unknown_request,
+        memory.signer_reports.cut_off.as_deref().filter(|_| is_calm).map(describe_cut_off),
         not_restarted,
         no_standby,
     ];
@@ -310,6 +314,17 @@ fn describe_unknown_request(pod: &str) -> FailoverAlert {
             "the node in {pod} has asked for a signature that the remote signer cannot make, so the validator may vote and \
              yet never propose a block. A failover does not help. The log of the signer names the request: see \
              docs/failover/runbooks.md#unknownrequest"
+        ),
+    }
+}
+
+fn describe_cut_off(pod: &str) -> FailoverAlert {
+    FailoverAlert {
+        kind: FailoverAlertKind::SignerCutOff,
+        title: "its active signer cannot read the signing record",
+        text: format!(
+            "the signer in {pod} signs on only because commits renew its heights. It cannot seal its term for a switch, and \
+             stops after a few missed blocks. Its log says why it does not reach the API server"
         ),
     }
 }

@@ -8,7 +8,7 @@ use mainstay_signing::{
     Epoch, Phase, Record, Term, key_use::KeyUse, node_off, status::Status, who_signs::who_signs,
 };
 
-use super::{key_check, missing_keys::MissingKeys, unknown_requests::UnknownRequests};
+use super::{key_check, missing_keys::MissingKeys, signer_reports::SignerReports};
 use crate::{cluster::Failed, controller::report::NewCondition, notify::Notice};
 
 /// The longest pause of a kubelet before it starts a container again (five minutes), and a minute in which it runs
@@ -63,7 +63,7 @@ pub struct Watched {
     /// Whether the finalizer was removed from the active signer's pod.
     pub(super) finalizer_removed: bool,
     pub(super) missing_keys: MissingKeys,
-    pub(super) unknown_requests: UnknownRequests,
+    pub(super) signer_reports: SignerReports,
     pub(super) sites: super::sites::SiteMemory,
     pub(super) signatures: super::signatures::Signatures,
     /// Which former signer still waits for its restart, as a sentence.
@@ -94,7 +94,7 @@ impl Watched {
             self.revoking_since = None;
             (self.waits_since, self.not_up) = (None, None);
             self.missing_keys = MissingKeys::default();
-            self.unknown_requests = UnknownRequests::default();
+            self.signer_reports = SignerReports::default();
             self.signatures = super::signatures::Signatures::default();
             self.before.clone_from(&self.former);
             (self.claimed, self.resumes_above) = (None, 0);

@@ -20,11 +20,11 @@ mod orphans;
 mod renewal;
 mod signatures;
 mod signer_metrics;
+mod signer_reports;
 mod sites;
 mod state;
 mod status;
 mod triggers;
-mod unknown_requests;
 
 use std::sync::Arc;
 
@@ -124,16 +124,13 @@ impl Controller {
         memory.unnoticed = unnoticed.map(|(patience, text)| (due.unwrap_or_else(|| now.plus(patience)), text));
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.gate.is_some() && is_held) {
             observe::allowed_misses(&self, Some(seen), &mut memory).await;
-            memory.unknown_requests.ask(ctx, seen).await;
+            memory.signer_reports.ask(ctx, seen).await;
         }
         // Also before the first term, which then begins with a renewal.
-        if let (Some(seen), Ok(Status { state: State::Held | State::NotBegun, message })) = (&seen, &mut status)
+        if let (Some(seen), Ok(Status { state: State::Held | State::NotBegun, .. })) = (&seen, &status)
             && group.spec.handover.gate.is_some()
         {
             memory.renewal.ask(ctx, &group, seen).await;
-            if let Some(warning) = memory.renewal.warn(record) {
-                *message = warning;
-            }
         }
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.keymanager.is_some() && is_held) {
             memory.missing_keys.ask(ctx, seen).await;

@@ -153,6 +153,7 @@ pub async fn observe(
         key_check,
         skips_chain,
         renewal: memory.renewal.find_offer(Some(0)),
+        is_renewal_unverifiable: memory.renewal.ends_the_term,
         commits,
         punished: memory.is_punished(),
         last_signer: memory.last_signer(group).map(str::to_owned),

@@ -101,7 +101,9 @@ impl SignedChain {
         let number = |name| {
             url.query_pairs().find(|(key, _)| key == name).map(|(_, value)| value.parse::<usize>().unwrap())
         };
-        let Some((block, validators)) = self.blocks.get(number("height").unwrap_or(self.blocks.len()) - 1) else {
+        let Some((block, validators)) =
+            self.blocks.get(number("height").unwrap_or(self.blocks.len()).wrapping_sub(1))
+        else {
             return json!({"error": "no such block"});
         };
         json!({"result": match url.path() {
