@@ -7,7 +7,6 @@ mod pinned;
 mod presets;
 mod reported;
 mod running;
-mod rust_api;
 mod server;
 mod stored;
 mod surface;

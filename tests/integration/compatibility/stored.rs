@@ -76,25 +76,21 @@ pub fn rewritten<K: DeserializeOwned + Serialize>(object: &Value) -> Value {
     serde_json::to_value(&read).expect("JSON")
 }
 
-/// The same through the type of its kind, of the crate or module `$types`.
-macro_rules! rewritten_by {
-    ($types:path, $object:expr) => {{
-        use $crate::compatibility::stored::rewritten;
-        use $types as types;
-        match $object["kind"].as_str().expect("a kind") {
-            "Network" => rewritten::<types::Network>($object),
-            "NodeHealthPolicy" => rewritten::<types::NodeHealthPolicy>($object),
-            "FailoverGroup" => rewritten::<types::FailoverGroup>($object),
-            "NodeRemediation" => rewritten::<types::NodeRemediation>($object),
-            "NetworkLedger" => rewritten::<types::NetworkLedger>($object),
-            "SigningIdentity" => rewritten::<types::SigningIdentity>($object),
-            "SigningOrder" => rewritten::<types::SigningOrder>($object),
-            "RemediationApproval" => rewritten::<types::RemediationApproval>($object),
-            other => panic!("add the kind {other} here"),
-        }
-    }};
+/// The same through the type of its kind.
+fn rewrite_by_kind(object: &Value) -> Value {
+    use mainstay_resources as types;
+    match object["kind"].as_str().expect("a kind") {
+        "Network" => rewritten::<types::Network>(object),
+        "NodeHealthPolicy" => rewritten::<types::NodeHealthPolicy>(object),
+        "FailoverGroup" => rewritten::<types::FailoverGroup>(object),
+        "NodeRemediation" => rewritten::<types::NodeRemediation>(object),
+        "NetworkLedger" => rewritten::<types::NetworkLedger>(object),
+        "SigningIdentity" => rewritten::<types::SigningIdentity>(object),
+        "SigningOrder" => rewritten::<types::SigningOrder>(object),
+        "RemediationApproval" => rewritten::<types::RemediationApproval>(object),
+        other => panic!("add the kind {other} here"),
+    }
 }
-pub(super) use rewritten_by;
 
 /// The objects are valid by today's definitions, and the operator loses no field when it reads and writes them.
 pub fn assert_valid_and_read_completely(objects: &[Value]) {
@@ -106,7 +102,7 @@ pub fn assert_valid_and_read_completely(objects: &[Value]) {
         }
     }
     for object in objects {
-        assert_nothing_lost(object, &rewritten_by!(mainstay_resources, object));
+        assert_nothing_lost(object, &rewrite_by_kind(object));
     }
 }
 
