@@ -40,22 +40,6 @@ helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version | replace "+" "_" }}
 app.kubernetes.io/component: operator
 {{- end }}
 
-{{/*
-Adds the defaults that older charts lack: with --reuse-values, Helm takes the defaults of the installed release instead of
-values.yaml. A template that reads one of these begins with this.
-*/}}
-{{- define "mainstay.addLaterDefaults" -}}
-{{- if not (hasKey .Values "learnedConfigMaps") }}{{ $_ := set .Values "learnedConfigMaps" 1 }}{{ end -}}
-{{- $later := dict
-  "dashboard" (dict "enabled" false "allowFrom" list)
-  "grafana" (dict "enabled" false "labels" (dict "grafana_dashboard" "1") "annotations" dict)
-  "prometheusRule" (dict "enabled" false "labels" dict "runbooks" "docs/alerts") -}}
-{{- range $name, $defaults := $later -}}
-{{- range $key, $value := get $.Values $name | default dict }}{{ $_ := set $defaults $key $value }}{{ end -}}
-{{- $_ := set $.Values $name $defaults -}}
-{{- end -}}
-{{- end }}
-
 {{- define "mainstay.image" -}}
 {{- with .Values.image -}}
 {{- if and (not .digest) (contains ":" (base .repository)) -}}

@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.grafana.enabled }}
 {{- range $path, $_ := .Files.Glob "files/boards/*.json" }}
 ---

@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- range $shard := prepend (.Values.shards | default list) "" }}
 {{- with $ }}
 ---

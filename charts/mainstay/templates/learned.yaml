@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- range $lease := splitList " " (include "mainstay.leases" $) }}
 {{- range until (int $.Values.learnedConfigMaps) }}
 ---

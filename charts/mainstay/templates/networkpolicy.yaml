@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- $isClosed := .Values.networkPolicy.enabled }}
 {{- /* Only this object keeps others from the dashboard. */}}
 {{- if or $isClosed .Values.dashboard.enabled }}

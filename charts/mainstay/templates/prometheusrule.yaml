@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.prometheusRule.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule

@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- $global := include "mainstay.globalName" . }}
 {{- include "mainstay.grant" (dict "root" . "name" $global "rules" (include "mainstay.clusterRules" .)) }}
 {{- $rules := include "mainstay.namespacedRules" . }}

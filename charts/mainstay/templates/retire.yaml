@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 {{- if .Values.retireOnUninstall }}
 # Runs while the service account and its permissions still exist: only Mainstay removes the finalizers and concurrency locks
 # of remediations in progress. If it fails, the uninstall stops, and its pod is kept for its log.

@@ -1,5 +1,4 @@
 {{- if not (.Values.arbiter).sites }}
-{{- include "mainstay.addLaterDefaults" . }}
 apiVersion: v1
 kind: Service
 metadata:

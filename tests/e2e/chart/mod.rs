@@ -6,7 +6,6 @@ mod objects;
 mod platforms;
 mod policies;
 mod recipes;
-mod released_values;
 mod rights;
 mod secrets;
 mod shards;

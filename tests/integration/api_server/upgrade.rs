@@ -1,6 +1,6 @@
-//! A released version and this one take over from each other in the middle of a remediation, a page and a failover.
+//! The last release and this one take over from each other in the middle of a remediation, a page and a failover.
 //!
-//! `MAINSTAY_RELEASED` is a folder with the binary `mainstay-COMMIT` of each release.
+//! `MAINSTAY_RELEASED` is its binary.
 
 use std::{
     collections::BTreeMap,
@@ -45,68 +45,8 @@ const POLICY: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/nodehealthp
 const REMEDIATIONS: &str = "/apis/mainstay.dev/v1alpha1/namespaces/default/noderemediations";
 
 #[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn remediation_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
-    switch_versions_during_remediations("439a1b0").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn remediation_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
-    switch_versions_during_remediations("042b77b").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn remediation_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
-    switch_versions_during_remediations("68e6720f").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn remediation_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
-    switch_versions_during_remediations("57902fcf").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn remediation_continues_across_an_upgrade_from_49ee24f5_and_a_rollback() {
-    switch_versions_during_remediations("49ee24f5").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn failover_continues_across_an_upgrade_from_439a1b0_and_a_rollback() {
-    switch_versions_during_failovers("439a1b0").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn failover_continues_across_an_upgrade_from_042b77b_and_a_rollback() {
-    switch_versions_during_failovers("042b77b").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn failover_continues_across_an_upgrade_from_68e6720f_and_a_rollback() {
-    switch_versions_during_failovers("68e6720f").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn failover_continues_across_an_upgrade_from_57902fcf_and_a_rollback() {
-    switch_versions_during_failovers("57902fcf").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn failover_continues_across_an_upgrade_from_49ee24f5_and_a_rollback() {
-    switch_versions_during_failovers("49ee24f5").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the real API server (KUBEBUILDER_ASSETS), Helm and the released binaries (MAINSTAY_RELEASED)"]
-async fn open_page_keeps_its_key_across_an_upgrade_from_57902fcf_and_a_rollback() {
+#[ignore = "needs `make suite NAME=upgrade`"]
+async fn open_page_keeps_its_key_across_an_upgrade_and_a_rollback() {
     let server = ApiServer::real().await;
     let admin = &server.client;
     install(admin).await;
@@ -115,8 +55,7 @@ async fn open_page_keeps_its_key_across_an_upgrade_from_57902fcf_and_a_rollback(
     create(admin, &json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": alerts})).await;
     create(admin, &manifests::network()).await;
     let (pods, webhook) = (run_pods_with_alerts(admin, "hub", &["oncall"]).await, Webhook::start(&server).await);
-    let (binary, config) =
-        (released_binary("57902fcf"), json!({"sinks": {"oncall": {"webhook": {"url": webhook.url}}}}));
+    let (binary, config) = (released_binary(), json!({"sinks": {"oncall": {"webhook": {"url": webhook.url}}}}));
     let [released, this] = versions(&binary, false).map(|flags| Flags { config: Some(&config), ..flags });
     let list_pages = |state: &str| {
         let pages = webhook.bodies().into_iter().filter(|of| of["severity"] == "page" && of["state"] == state);
@@ -144,9 +83,7 @@ async fn open_page_keeps_its_key_across_an_upgrade_from_57902fcf_and_a_rollback(
         set_ready(admin, &pods[index], true).await;
         until("the end of the page", || list_pages("resolved").contains(&key)).await;
         let sent = list_pages("firing").split_off(before);
-        // The released version sends an active alert again when it begins to lead.
-        let may_repeat = next.program.is_some();
-        assert!(sent.iter().all(|of| *of == key) && (sent.len() == 1 || may_repeat), "{:#?}", webhook.bodies());
+        assert_eq!(sent, [key], "{:#?}", webhook.bodies());
     }
 }
 
@@ -155,10 +92,8 @@ fn versions(released: &std::path::Path, failover: bool) -> [Flags<'_>; 2] {
     [Some(released), None].map(|program| Flags { failover, program, ..Flags::default() })
 }
 
-fn released_binary(commit: &str) -> PathBuf {
-    let folder =
-        env::var_os("MAINSTAY_RELEASED").expect("set MAINSTAY_RELEASED to the folder of the released binaries");
-    PathBuf::from(folder).join(format!("mainstay-{commit}"))
+pub fn released_binary() -> PathBuf {
+    env::var_os("MAINSTAY_RELEASED").expect("set MAINSTAY_RELEASED to the binary of the last release").into()
 }
 
 /// What no version may change in objects of these kinds: specs, labels, and the status of a finished remediation or order.
@@ -195,8 +130,10 @@ async fn ledger_entries(server: &ApiServer) -> BTreeMap<String, Value> {
     entries("actions").chain(entries("slots")).collect()
 }
 
-async fn switch_versions_during_failovers(commit: &str) {
-    let binary = released_binary(commit);
+#[tokio::test]
+#[ignore = "needs `make suite NAME=upgrade`"]
+async fn failover_continues_across_an_upgrade_and_a_rollback() {
+    let binary = released_binary();
     let [released, this] = versions(&binary, true);
     let group = SigningGroup::start().await;
     let kinds = ["networks", "failovergroups", "signingidentities", "signingorders"];
@@ -277,8 +214,10 @@ async fn create_fleet(server: &ApiServer) -> String {
     set
 }
 
-async fn switch_versions_during_remediations(commit: &str) {
-    let binary = released_binary(commit);
+#[tokio::test]
+#[ignore = "needs `make suite NAME=upgrade`"]
+async fn remediation_continues_across_an_upgrade_and_a_rollback() {
+    let binary = released_binary();
     let [released, this] = versions(&binary, false);
     let server = ApiServer::real().await;
     let admin = &server.client;

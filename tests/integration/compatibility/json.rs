@@ -7,10 +7,10 @@ use mainstay_test_support::repository;
 use serde_json::Value;
 use tokio::net::TcpListener;
 
-use super::{mainstay, pinned::pinned_except};
+use super::mainstay;
 
-/// Compares the fields of `documents` with `pinned/json/NAME.txt`.
-pub fn shape_is_pinned<'a>(name: &str, documents: impl IntoIterator<Item = &'a Value>) {
+/// Compares the fields of `documents` with the snapshot of this name.
+pub fn assert_fields<'a>(name: &str, documents: impl IntoIterator<Item = &'a Value>) {
     let mut lines = BTreeSet::new();
     for document in documents {
         fields("", document, &mut lines);
@@ -19,9 +19,8 @@ pub fn shape_is_pinned<'a>(name: &str, documents: impl IntoIterator<Item = &'a V
     let has_value = |path: &str| {
         lines.iter().filter_map(|line| line.strip_prefix(path)).any(|rest| rest.starts_with([':', '.', '[']))
     };
-    let mut today = lines.clone();
-    today.retain(|line| !has_value(line));
-    pinned_except(&format!("json/{name}"), &today, has_value);
+    let shown: Vec<_> = lines.iter().map(String::as_str).filter(|line| !has_value(line)).collect();
+    insta::assert_snapshot!(name, shown.join("\n"));
 }
 
 /// A line for each value: its path, and its type unless it is null or empty.
@@ -60,18 +59,18 @@ fn replay_keeps_its_fields() {
             replayed.push(output(&["replay", file.to_str().expect("a path")]));
         }
     }
-    shape_is_pinned("replay", &replayed);
+    assert_fields("replay", &replayed);
 }
 
 #[test]
 fn simulate_keeps_its_fields() {
     let mut simulated = output(&["simulate", "examples/quickstart.yaml", "--scenario", "wedged", "--for", "1h"]);
-    // Which guards block depends on the presets; their names are pinned in `reported`.
+    // Which guards block depends on the presets.
     for target in simulated["targets"].as_array_mut().expect("targets") {
         let blocked = target["heldMilliseconds"].as_object_mut().expect("times by guard");
         *blocked = blocked.values().map(|time| ("GUARD".to_owned(), time.clone())).collect();
     }
-    shape_is_pinned("simulate", [&simulated]);
+    assert_fields("simulate", [&simulated]);
 }
 
 #[test]
@@ -83,16 +82,16 @@ fn slashing_replay_keeps_its_fields() {
     fs::write(&with_gap, [&lines[..60], &lines[190..]].concat().join("\n")).expect("a file");
     let replayed =
         output(&["simulate", with_gap.to_str().expect("a path"), "--slashing", "window=40,min-signed=0.5"]);
-    shape_is_pinned("simulate-slashing", [&replayed]);
+    assert_fields("simulate-slashing", [&replayed]);
 }
 
 #[test]
 fn report_keeps_its_fields() {
     let (journal, recording) = ("examples/report/journal.json", "reachable=examples/report/reachable.csv");
     let month = output(&["report", "--journal", journal, "--recording", recording, "--month", "2026-11"]);
-    shape_is_pinned("report", [&month]);
+    assert_fields("report", [&month]);
     let remediation = month["incidents"][0]["steps"][0]["remediation"].as_str().expect("a remediation");
-    shape_is_pinned("report-incident", [&output(&["report", "--journal", journal, "--incident", remediation])]);
+    assert_fields("report-incident", [&output(&["report", "--journal", journal, "--incident", remediation])]);
 }
 
 #[test]
@@ -106,7 +105,7 @@ fn anomalies_keep_their_fields() {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("mempool.csv");
     fs::write(&file, recording).expect("a file");
-    shape_is_pinned("anomalies", [&output(&["anomalies", file.to_str().expect("a path")])]);
+    assert_fields("anomalies", [&output(&["anomalies", file.to_str().expect("a path")])]);
 }
 
 #[tokio::test]
@@ -117,5 +116,5 @@ async fn probe_keeps_its_fields() {
     tokio::spawn(async { axum::serve(listener, node).await });
     let probe = move || output(&["probe", "CometBFT", &url, "--timeout", "60"]);
     let probed = tokio::task::spawn_blocking(probe).await.expect("a probe");
-    shape_is_pinned("probe", [&probed]);
+    assert_fields("probe", [&probed]);
 }

@@ -10,8 +10,6 @@ use mainstay_operator::server::{
 use mainstay_signer::{Counts, Outcome};
 use mainstay_signing::signing::{Refusal, Step};
 
-use super::pinned::pinned;
-
 /// The operator's `/metrics` with a sample of every metric, in which most labels have the value `x`.
 pub fn of_operator() -> String {
     let all = Metrics::default();
@@ -57,15 +55,4 @@ pub fn of_signer() -> String {
 /// The names of the metrics in a page, without `_total` and the suffixes of histograms.
 pub fn names(page: &str) -> BTreeSet<&str> {
     page.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next()).collect()
-}
-
-#[test]
-fn metrics_keep_their_names_and_labels() {
-    let text = of_operator() + &of_signer();
-    let lines = text.lines().filter(|line| !line.starts_with("# HELP") && !line.starts_with("# EOF"));
-    let without_value = |line: &str| match line.rsplit_once(' ') {
-        Some((name, _)) if !line.starts_with('#') => name.to_owned(),
-        _ => line.to_owned(),
-    };
-    pinned("metrics", &lines.map(without_value).collect());
 }

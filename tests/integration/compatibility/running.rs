@@ -13,9 +13,8 @@ use mainstay_test_support::wait::until;
 use serde_json::{Value, json};
 
 use super::{
-    json::shape_is_pinned,
+    json::assert_fields,
     metrics,
-    pinned::pinned,
     stored::{assert_nothing_lost, rewritten},
 };
 
@@ -109,7 +108,7 @@ async fn each_kind_keeps_its_conditions_and_a_restart_its_events() {
         let [kind, reason, action] = [&event["regarding"]["kind"], &event["reason"], &event["action"]].map(text);
         lines.insert(format!("{kind} event {} {reason} {action}", text(&event["type"])));
     }
-    pinned("running", &lines);
+    insta::assert_snapshot!("conditions-and-events", Vec::from_iter(lines).join("\n"));
 }
 
 #[tokio::test(start_paused = true)]
@@ -120,7 +119,7 @@ async fn webhook_body_keeps_its_fields_and_labels() {
     demo.wait_for_stall_alert("firing").await;
     demo.cluster.machines.halt(false);
     demo.wait_for_stall_alert("resolved").await;
-    shape_is_pinned("webhook", demo.cluster.notices().iter().map(|notice| &notice.body));
+    assert_fields("webhook", demo.cluster.notices().iter().map(|notice| &notice.body));
 }
 
 #[tokio::test(start_paused = true)]
@@ -136,8 +135,8 @@ async fn routes_keep_their_fields() {
         details.push(demo.get_json(&format!("/details/{policy}/{pod}")).await);
     }
     details.push(details_after_hours());
-    shape_is_pinned("details", &details);
-    shape_is_pinned("api-paths", [&demo.get_json("/api/paths").await]);
+    assert_fields("details", &details);
+    assert_fields("api-paths", [&demo.get_json("/api/paths").await]);
 }
 
 /// The details that take hours of observation, as the route serves them.
@@ -152,12 +151,12 @@ fn details_after_hours() -> Value {
     served
 }
 
-/// The pinned metrics are made from a table: they have to be those that the operator serves.
+/// The documented metrics are made from a table: they have to be those that the operator serves.
 #[tokio::test(start_paused = true)]
-async fn served_metrics_have_the_pinned_labels() {
+async fn served_metrics_have_the_documented_labels() {
     let demo = Demo::start().await;
     demo.heal_a_hung_node().await;
-    let (served, pinned) = (demo.get("/metrics").await, metrics::of_operator());
+    let (served, documented) = (demo.get("/metrics").await, metrics::of_operator());
     let series = |page: &str| -> BTreeSet<String> {
         let samples = page.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.rsplit_once(' '));
         // Every second piece is the value of a label.
@@ -167,10 +166,10 @@ async fn served_metrics_have_the_pinned_labels() {
         series(&served).contains("mainstay_target_health{network=,namespace=,policy=,pod=,health=}"),
         "{served}"
     );
-    assert_eq!(series(&served).difference(&series(&pinned)).collect::<Vec<_>>(), [""; 0]);
+    assert_eq!(series(&served).difference(&series(&documented)).collect::<Vec<_>>(), [""; 0]);
     // These are announced even without a sample.
     for (name, _) in mainstay_operator::controller::FLEET_GAUGES {
         assert!(metrics::names(&served).contains(name), "{name} is not served");
     }
-    assert!(metrics::names(&served).is_subset(&metrics::names(&pinned)), "{served}");
+    assert!(metrics::names(&served).is_subset(&metrics::names(&documented)), "{served}");
 }

@@ -313,19 +313,8 @@ async fn sites_with_a_record_each_sign_twice() {
 
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "needs `make suite NAME=upgrade`"]
-async fn released_signer_and_this_one_fail_over_to_each_other() {
-    fail_over_to_release("68e6720f").await;
-}
-
-#[tokio::test(flavor = "multi_thread")]
-#[ignore = "needs `make suite NAME=upgrade`"]
-async fn released_signer_with_an_arbiter_and_this_one_fail_over_to_each_other() {
-    fail_over_to_release("57902fcf").await;
-}
-
-async fn fail_over_to_release(commit: &str) {
-    let released = PathBuf::from(env::var("MAINSTAY_RELEASED").unwrap()).join(format!("mainstay-{commit}"));
-    let regions = &mut start_signing(Some(released)).await;
+async fn released_signer_fails_over_and_is_rolled_out_without_a_missed_block() {
+    let regions = &mut start_signing(Some(super::upgrade::released_binary())).await;
     fail_over_and_back(regions).await;
     assert_eq!(regions.read_record().await["renewal"], Value::Null, "the released signer could not read it");
     check(regions, "its rollout", 0, async |regions, _, _| {

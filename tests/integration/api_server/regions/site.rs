@@ -101,16 +101,12 @@ impl Site {
 
         fs::copy(&chain.key_file, folder.join("priv_validator_key.json")).unwrap();
         let mut containers = pod["spec"]["initContainers"].as_array().unwrap().iter();
-        let mut arguments = self.list_arguments(containers.find(|of| of["name"] == "signer").unwrap());
+        let arguments = self.list_arguments(containers.find(|of| of["name"] == "signer").unwrap());
         let mut signer = host.enter(self.released_signer.as_deref().unwrap_or(Path::new(MAINSTAY)));
         signer
             .env_clear()
             .env("NODE_NAME", "machine")
             .env("POD_UID", get(client, &pod_path).await.unwrap()["metadata"]["uid"].as_str().unwrap());
-        if self.released_signer.as_ref().is_some_and(|program| program.ends_with("mainstay-68e6720f")) {
-            arguments.retain(|argument| !argument.starts_with("--arbiter"));
-            signer.env("KUBECONFIG", folder.join("val-arbiter/kubeconfig"));
-        }
         signer.args(arguments).arg("--state-may-vanish");
         // The socket is on a volume that ends with its pod.
         let socket = folder.join("privval.sock");
