@@ -610,7 +610,7 @@ spec:
                   rule: self.matches('^[1-9][0-9]{0,5}(ms|s|m|h)$')
               conditions:
                 description: |-
-                  `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
+                  `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`;
                   `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.

@@ -97,7 +97,6 @@ enum Command {
     /// Approve a step that waits for approval (mode Approve), under your own name
     Approve(approve::Args),
     /// Request one step on one target, whatever the mode of its policy; guards still apply
-    #[command(alias = "ask")]
     Request(request::Args),
     /// List, put back or delete the data that a resync in place has set aside
     OldData(old_data::Args),
@@ -142,7 +141,6 @@ enum Command {
     /// Store the slashing protection of a former validator client for the signers of its group
     StoreHistory(store_history::Args),
     /// Sign for one member of a `FailoverGroup` while it is the active signer; runs beside its node
-    #[command(alias = "gate")]
     Signer(Box<signer::Args>),
     /// Run a command as its watchdog; started by a launcher only
     #[command(hide = true)]
@@ -150,7 +148,6 @@ enum Command {
     /// Start the emergency stop: no pod is touched until `resume`
     Stop(stop::StopArgs),
     /// End the emergency stop
-    #[command(alias = "go")]
     Resume(stop::ResumeArgs),
     /// Print the version of this program, and that of the operator in the cluster
     Version(version::Args),

@@ -79,7 +79,7 @@ pub struct AdoptArgs {
     #[arg(long, value_name = "HEIGHT", conflicts_with_all = ["head", "epoch", "pod"])]
     pub(super) last_signed: Option<u64>,
     /// The highest signing term that any signer, log or operator knows of; required if there is a record (`kubectl get sid`)
-    #[arg(long = "term", alias = "epoch", value_name = "TERM")]
+    #[arg(long = "term", value_name = "TERM")]
     epoch: Option<i64>,
     /// The active signer's pod, if you confirm that it has stopped for good: the floor then follows from its state
     /// and not from its reserved heights
@@ -117,7 +117,7 @@ pub struct ReleaseArgs {
     #[arg(long, value_name = "UID")]
     pod: String,
     /// The signing term in which it signed; defaults to that of the record
-    #[arg(long = "term", alias = "epoch", value_name = "TERM")]
+    #[arg(long = "term", value_name = "TERM")]
     epoch: Option<i64>,
     /// Your confirmation that the previous signer's pod has stopped for good, and how you know; it is stored with your name
     #[arg(long = "assert", value_name = "TEXT")]

@@ -173,7 +173,7 @@ pub struct NetworkStatus {
     /// What is wrong with the chain now, the most urgent first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incidents: Vec<crate::IncidentStatus>,
-    /// `Ready`, `HeadKnown`, `ChainStalled` (also under its former name `Stalled`), `Diverged`, `Upgrading`, `ClockSkew`;
+    /// `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`;
     /// `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]

@@ -51,7 +51,7 @@ words! {
         // Networks.
         HeadKnown,
         ChainStalled,
-        /// The former name of `ChainStalled`; both are written.
+        /// Not written. The key of the alert about `ChainStalled` has this name.
         Stalled,
         Diverged,
         Upgrading,

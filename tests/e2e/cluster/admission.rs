@@ -117,7 +117,16 @@ fn people_approve_only_with_the_permission_and_under_their_own_names() {
 fn request(scenario: &Scenario, name: &str, by: Option<&str>) -> Value {
     let mut command = Command::new(env!("CARGO_BIN_EXE_mainstay"));
     command.env("KUBECONFIG", state().join("kubeconfig"));
-    command.args(["ask", "restart", "full-1", "--policy", "full-nodes", "-n", &scenario.namespace, "--dry-run"]);
+    command.args([
+        "request",
+        "restart",
+        "full-1",
+        "--policy",
+        "full-nodes",
+        "-n",
+        &scenario.namespace,
+        "--dry-run",
+    ]);
     let mut request: Value =
         serde_yaml::from_str(&run(&mut command, None).expect("a request")).expect("a request");
     request["metadata"] = json!({"name": name, "namespace": scenario.namespace});

@@ -1,4 +1,4 @@
-//! `mainstay stop` and `mainstay resume` (by its former name `go`), with the objects of the chart.
+//! `mainstay stop` and `mainstay resume`, with the objects of the chart.
 
 use kube::Client;
 use mainstay_test_support::chart::template;
@@ -87,10 +87,10 @@ async fn stop_reaches_the_other_installations_if_one_rejects_it() {
     assert!(config["metadata"]["annotations"].is_null(), "{config}");
 
     // The installation is named by its namespace, or by the variable that the chart's notes export.
-    let (code, reached, _) = run(&["go", "--namespace", "first"], "").await;
+    let (code, reached, _) = run(&["resume", "--namespace", "first"], "").await;
     assert_eq!((code, reached.as_str()), (Some(0), "first/mainstay: resumed\n"));
     assert_eq!(on_lease().await, Value::Null);
-    let (code, reached, _) = run(&["go"], "third/mainstay").await;
+    let (code, reached, _) = run(&["resume"], "third/mainstay").await;
     assert_eq!((code, reached.as_str()), (Some(0), "third/mainstay: resumed\n"));
     for namespace in ["first", "third"] {
         assert!(stop_reason(client, namespace).await.is_null(), "{namespace}");

@@ -64,11 +64,11 @@ async fn orders_move_signing_between_members() {
     for words in ["signing term 4 is Active", "--term 4"] {
         group.assert_not_ordered(&[&adopt[..], &["1"]].concat(), words).await;
     }
-    group.order(&[&adopt[..], &[&head.to_string(), "--epoch", "4"]].concat()).await;
+    group.order(&[&adopt[..], &[&head.to_string(), "--term", "4"]].concat()).await;
     let adopted = group.wait_for_record("adoption", |of| of.term.epoch.0 == 6).await;
     assert_eq!((adopted.adopted.0, adopted.floor.0), (5, head + 21));
     group
-        .assert_refused(&[&adopt[..], &[&(head + 1_000).to_string(), "--epoch", "3"]].concat(), "is outdated")
+        .assert_refused(&[&adopt[..], &[&(head + 1_000).to_string(), "--term", "3"]].concat(), "is outdated")
         .await;
     group.chain.assert_no_double_signing();
     let outcomes = group.outcomes().await;
@@ -166,7 +166,7 @@ async fn failover_of_a_key_that_the_chain_needs_waits_for_a_release() {
     let blocked = group.record().await.unwrap();
     assert!(matches!(blocked.phase, Phase::Revoking { blocked: Some(_), .. }));
 
-    let release = |uid| ["release", "--pod", uid, "--epoch", "1", "--assert", "its machine is off"];
+    let release = |uid| ["release", "--pod", uid, "--term", "1", "--assert", "its machine is off"];
     group.assert_not_ordered(&release("u9"), &uid).await;
     let output = group.order(&release(&uid)).await;
     assert!(output.contains("signing term 1 is over"), "{output}");
@@ -214,7 +214,7 @@ async fn key_that_the_chain_needs_is_adopted_from_the_log_of_a_lost_pod() {
     };
     std::fs::write(&log, group.chain.signatures().into_iter().map(line).collect::<String>()).unwrap();
     let log = log.to_str().unwrap();
-    let adopt = |uid| ["adopt", "--pod", uid, "--epoch", "1", "--state", log, "--assert", "its machine is lost"];
+    let adopt = |uid| ["adopt", "--pod", uid, "--term", "1", "--state", log, "--assert", "its machine is lost"];
     group.assert_refused(&adopt("u9"), "the pod u9 is not its signer").await;
     let output = group.order(&adopt(&uid)).await;
     assert!(output.contains(&format!("signing term 2 has begun, above height {last}")), "{output}");
@@ -269,7 +269,7 @@ async fn damaged_record_blocks_failovers_until_it_is_adopted() {
     assert_eq!(now["metadata"]["resourceVersion"], damaged["metadata"]["resourceVersion"], "it is unchanged");
 
     let head = (first.ceiling.0 + 100).to_string();
-    let adopt = ["adopt", "--head", &head, "--epoch", "1", "--assert", "all are off"];
+    let adopt = ["adopt", "--head", &head, "--term", "1", "--assert", "all are off"];
     group.order(&adopt).await;
     let adopted = group.wait_for_record("adoption", |of| of.term.epoch.0 == 3).await;
     assert_eq!((adopted.adopted.0, adopted.floor.0), (2, first.ceiling.0 + 121));

@@ -69,9 +69,9 @@ async fn stop_succeeds_when_the_api_server_recovers() {
 #[tokio::test]
 async fn every_command_gives_up_at_a_silent_api_server() {
     let commands: [&[&str]; 9] = [
-        &["go"],
+        &["resume"],
         &["approve", "x"],
-        &["ask", "restart", "pod-0", "--policy", "x"],
+        &["request", "restart", "pod-0", "--policy", "x"],
         &["explain", "nhp/x"],
         &["init", "group", "--assert", "new"],
         &["adopt", "group", "--assert", "stopped", "--head", "1"],

@@ -82,12 +82,12 @@ fn text(value: &Value) -> &str {
 }
 
 #[tokio::test(start_paused = true)]
-async fn stalled_chain_has_its_condition_under_both_names() {
+async fn stalled_chain_has_no_condition_that_flux_takes_for_a_failure() {
     let demo = Demo::start().await;
     for (halted, status) in [(false, "False"), (true, "True"), (false, "False")] {
         demo.cluster.machines.halt(halted);
         until(status, || demo.network_condition("ChainStalled").as_deref() == Some(status)).await;
-        assert_eq!(demo.network_condition("Stalled").as_deref(), Some(status));
+        assert_eq!(demo.network_condition("Stalled"), None);
     }
 }
 

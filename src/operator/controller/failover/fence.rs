@@ -12,8 +12,7 @@ use crate::controller::context::Context;
 /// record cannot be read or no member has a pod.
 pub fn describe(ctx: &Context, group: &FailoverGroup, has_record: bool) -> Option<Fence> {
     let known = group.status.as_ref().and_then(|status| status.fence.clone());
-    // An older CRD would refuse every status with this field.
-    let known = known.or_else(|| (has_record && ctx.own_facts().schema_current).then(Fence::default))?;
+    let known = known.or_else(|| has_record.then(Fence::default))?;
     let namespace = own_name(group).0;
     let pods = pod_names(group).filter_map(|(_, name)| ctx.stores.pods.get(&namespace, &name));
     let secrets: BTreeSet<_> = pods.flat_map(|pod| pod.details.setup.key_secrets.to_vec()).collect();

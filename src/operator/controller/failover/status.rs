@@ -81,8 +81,8 @@ pub async fn show(
     let number = |number: u64| i64::try_from(number).unwrap_or(i64::MAX);
     let unknown =
         record.is_none() && status.as_ref().map_or(true, |status| status.state == State::ArbiterUnreachable);
-    // In the status, so that the wait does not begin again with each leader. An older CRD would refuse the field.
-    let is_alone = super::alerts::explain_missing_standby(group).is_some() && of.ctx.own_facts().schema_current;
+    // In the status, so that the wait does not begin again with each leader.
+    let is_alone = super::alerts::explain_missing_standby(group).is_some();
     let this_second = || Time(jiff::Timestamp::from_second(now.wall.0 / 1000).unwrap_or_default());
     let at_arbiter =
         |window| ArbiterStatus { identity: group.spec.identity.clone(), window, record: record.map(Into::into) };
@@ -92,8 +92,7 @@ pub async fn show(
             .and_then(|seen| window(seen.identity.as_ref()))
             .map(at_arbiter),
         without_standby_since: is_alone.then(|| known.without_standby_since.clone().unwrap_or_else(this_second)),
-        // An older CRD would refuse every status with this field.
-        signs_again_at: memory.signs_again_at.filter(|_| of.ctx.own_facts().schema_current).map(u64::cast_signed),
+        signs_again_at: memory.signs_again_at.map(u64::cast_signed),
         fence: super::fence::describe(&of.ctx, group, record.is_some()),
         observed_generation: group.metadata.generation,
         conditions,

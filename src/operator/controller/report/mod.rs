@@ -59,27 +59,10 @@ pub(in crate::controller) async fn show<K, S>(
     K: kube::Resource<DynamicType = ()>,
     S: serde::Serialize + PartialEq + Sync,
 {
-    try_to_show::<K, S>(ctx, controller, object, cached, status).await;
-}
-
-/// The same; returns false if the write failed.
-async fn try_to_show<K, S>(
-    ctx: &Context,
-    controller: &'static str,
-    object: &ObjectMeta,
-    cached: Option<&S>,
-    status: &S,
-) -> bool
-where
-    K: kube::Resource<DynamicType = ()>,
-    S: serde::Serialize + PartialEq + Sync,
-{
-    let (Some(name), Some(uid)) = (object.name.clone(), object.uid.clone()) else { return true };
+    let (Some(name), Some(uid)) = (object.name.clone(), object.uid.clone()) else { return };
     let of = StatusRef { namespace: object.namespace.clone(), name, uid };
     if let Err(error) = apply::<K, S>(&ctx.clients.actuator, controller, &of, status, cached).await {
         tracing::warn!(controller, name = of.name, %error, "could not write a status");
         reconcile_error(&ctx.metrics, controller, "status");
-        return false;
     }
-    true
 }

@@ -41,8 +41,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
             reason: if snapshot.head.is_some() { ConditionReason::Quorum } else { ConditionReason::NoQuorum },
             message: String::new(),
         },
-        chain_stalled(ConditionType::ChainStalled, snapshot),
-        chain_stalled(ConditionType::Stalled, snapshot),
+        chain_stalled(snapshot),
         diverged(snapshot.split.as_ref()),
         clock_skew(ctx.clients.server.skew(now.mono)),
     ];
@@ -70,8 +69,6 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .collect();
     let mut incidents = alert(ctx, snapshot, &conditions, &known, now);
     refresh::keep_times(&mut incidents, &known.incidents);
-    // An older CRD would refuse every status with this field.
-    incidents.retain(|_| ctx.own_facts().schema_current);
     let flipped = conditions != known.conditions || incidents != known.incidents;
     let fresh = known
         .reference_head
@@ -85,7 +82,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
     if !flipped && !has_paused && (fresh || snapshot.head.is_none()) {
         return;
     }
-    let [upgrade, last_upgrade] = upgrades::status(ctx, snapshot, now);
+    let [upgrade, last_upgrade] = upgrades::status(snapshot, now);
     let next = NetworkStatus {
         observed_generation: object.metadata.generation,
         reference_head: snapshot
@@ -101,8 +98,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
             })
             // The next process finds the height of a halt here.
             .or_else(|| known.reference_head.clone().filter(|_| snapshot.stalled_since.is_some())),
-        // An older CRD would refuse every status with this field.
-        block_time: block_time.filter(|_| ctx.own_facts().schema_current),
+        block_time,
         upgrade,
         last_upgrade,
         references: snapshot
@@ -146,10 +142,10 @@ fn frozen(reported: NewCondition, known: &[Condition]) -> NewCondition {
     }
 }
 
-fn chain_stalled(kind: ConditionType, snapshot: &NetworkSnapshot) -> NewCondition {
+fn chain_stalled(snapshot: &NetworkSnapshot) -> NewCondition {
     let stalled = snapshot.stalled_since.is_some();
     NewCondition {
-        kind,
+        kind: ConditionType::ChainStalled,
         holds: snapshot.head.is_some().then_some(stalled).or(stalled.then_some(true)),
         reason: if stalled { ConditionReason::HeadRests } else { ConditionReason::HeadRises },
         message: if let Some(halt) = &snapshot.own_halt {

@@ -22,7 +22,7 @@ use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, listed, time},
-    forecasts, limitations, outages, refresh, repairs, rollouts, show, try_to_show, unnoticed,
+    forecasts, limitations, outages, refresh, repairs, rollouts, unnoticed,
 };
 use crate::controller::{
     context::{Context, Stores},
@@ -196,26 +196,18 @@ pub async fn policy(
         .map(shown)
         .collect();
     next.outages = reviewed.listed;
-    // An older CRD would refuse every status with this field.
-    next.answered_before = ctx.own_facts().schema_current && ctx.fleet().any_answered(&Key::of(policy));
-    if ctx.own_facts().schema_current {
-        (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
-        next.protection = protection;
-        next.learned_ports = ports::list_learned(ctx, object, policy);
-        next.history = Some(history);
-        let fleet = ctx.fleet();
-        next.signers = fleet.list_signers(&Key::of(policy));
-        next.waits = fleet.list_waits(&Key::of(policy));
-        next.expected_duties = fleet.list_expected_duties(&Key::of(policy));
-        next.replicas = fleet.list_records(&Key::of(policy));
-        next.former_images = fleet.list_former_images(&Key::of(policy), &known.former_images, now);
-    } else {
-        next.replicas.clone_from(&known.replicas);
-        next.former_images.clone_from(&known.former_images);
-        next.targets.iter_mut().for_each(|target| target.lost_time = None);
-        next.signers.clone_from(&known.signers);
-        next.expected_duties.clone_from(&known.expected_duties);
-        next.paged_incidents.clone_from(&known.paged_incidents);
+    (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
+    next.protection = protection;
+    next.learned_ports = ports::list_learned(ctx, object, policy);
+    next.history = Some(history);
+    {
+        let (fleet, key) = (ctx.fleet(), Key::of(policy));
+        next.answered_before = fleet.any_answered(&key);
+        next.signers = fleet.list_signers(&key);
+        next.waits = fleet.list_waits(&key);
+        next.expected_duties = fleet.list_expected_duties(&key);
+        next.replicas = fleet.list_records(&key);
+        next.former_images = fleet.list_former_images(&key, &known.former_images, now);
     }
     let wanted = alert_texts::POLICY
         .into_iter()
@@ -239,28 +231,6 @@ pub async fn policy(
         .chain(pace.history.map(|every| now.mono.after(every)))
         .min()
         .map(|at| at.since(now.mono))
-}
-
-/// The CRD of an earlier release refuses a status with causes and outages, and then gets one without them.
-pub(super) async fn write_status(ctx: &Context, object: &NodeHealthPolicy, mut status: NodeHealthPolicyStatus) {
-    let (meta, known) = (&object.metadata, object.status.as_ref());
-    if try_to_show::<NodeHealthPolicy, _>(ctx, "policy", meta, known, &status).await {
-        return;
-    }
-    let whole = status.clone();
-    (status.outages, status.answered_before, status.learned_ports, status.history, status.waits) =
-        Default::default();
-    (status.incidents, status.paged_incidents) =
-        (Vec::new(), known.map_or_default(|of| of.paged_incidents.clone()));
-    (status.signers, status.replicas) =
-        known.map_or_default(|known| (known.signers.clone(), known.replicas.clone()));
-    status.expected_duties = known.map_or_default(|known| known.expected_duties.clone());
-    for target in &mut status.targets {
-        (target.cause, target.cause_message, target.advice) = Default::default();
-    }
-    if status != whole {
-        show::<NodeHealthPolicy, _>(ctx, "policy", meta, known, &status).await;
-    }
 }
 
 fn port_mismatch(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Option<NewCondition> {

@@ -100,14 +100,13 @@ fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
     }
 }
 
-/// The next upgrade and the last. The CRD of an earlier release has only the name and the height of the next.
-pub(super) fn status(ctx: &Context, network: &NetworkSnapshot, now: Now) -> [Option<UpgradeStatus>; 2] {
-    let is_current = ctx.own_facts().schema_current;
+/// The next upgrade and the last.
+pub(super) fn status(network: &NetworkSnapshot, now: Now) -> [Option<UpgradeStatus>; 2] {
     let status = |upgrade: &Upgrade, due_at: Option<Wall>| UpgradeStatus {
         name: upgrade.name.clone(),
         height: i64::try_from(upgrade.height).unwrap_or(i64::MAX),
-        without_halt: !upgrade.halts && is_current,
-        due_at: due_at.filter(|_| is_current).map(time),
+        without_halt: !upgrade.halts,
+        due_at: due_at.map(time),
     };
     // In whole minutes, so that the status stays the same from one reconcile to the next.
     let due_at = Wall(now.wall_of(now.mono.plus(network.until_upgrade)).0 / 60_000 * 60_000);
@@ -116,6 +115,6 @@ pub(super) fn status(ctx: &Context, network: &NetworkSnapshot, now: Now) -> [Opt
             .upgrade
             .as_ref()
             .map(|(upgrade, _)| status(upgrade, (network.until_upgrade > 0).then_some(due_at))),
-        network.passed_upgrade.as_ref().filter(|_| is_current).map(|upgrade| status(upgrade, None)),
+        network.passed_upgrade.as_ref().map(|upgrade| status(upgrade, None)),
     ]
 }

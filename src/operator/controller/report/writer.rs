@@ -145,7 +145,15 @@ async fn write(ctx: &Context, subject: &Subject) {
                 .filter(|cached| cached.metadata.uid == next.metadata.uid)
             {
                 ctx.known.written_at().insert(key.clone(), ctx.clock.mono());
-                super::policy::write_status(ctx, &cached, next.status.clone().unwrap_or_default()).await;
+                let status = next.status.clone().unwrap_or_default();
+                super::show::<NodeHealthPolicy, _>(
+                    ctx,
+                    "policy",
+                    &cached.metadata,
+                    cached.status.as_ref(),
+                    &status,
+                )
+                .await;
             }
         }
         (Subject::Network(name), Report::Network(next)) if ctx.leads() => {

@@ -28,7 +28,7 @@ spec:
         image: mainstay:dev
         imagePullPolicy: Never
         restartPolicy: Always
-        args: [gate, --identity=@identity, --member=@member, --key=/key/priv_validator_key.json, --state=/state]
+        args: [signer, --identity=@identity, --member=@member, --key=/key/priv_validator_key.json, --state=/state]
         env:
         - {name: POD_UID, valueFrom: {fieldRef: {fieldPath: metadata.uid}}}
         - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}

@@ -201,7 +201,7 @@ impl Members {
         let image = set["spec"]["template"]["spec"]["containers"][0]["image"].clone();
         let gate = json!({
             "name": "gate", "image": "mainstay:dev", "imagePullPolicy": "Never", "restartPolicy": "Always",
-            "args": ["gate", "--identity", self.identity, "--member", member, "--key", "/key/key.json",
+            "args": ["signer", "--identity", self.identity, "--member", member, "--key", "/key/key.json",
                      "--state", "/state", "--every", "300"],
             "env": [field("POD_UID", "metadata.uid"), field("NODE_NAME", "spec.nodeName")],
             "volumeMounts": [at("socket", "/gate"), at("key", "/key"), at("state", "/state")],

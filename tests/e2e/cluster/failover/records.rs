@@ -61,7 +61,7 @@ fn restored_record_locks_out_all_signers_until_it_is_adopted() {
         "val",
         "--head",
         &head.to_string(),
-        "--epoch",
+        "--term",
         &epoch.to_string(),
         "--assert",
         "both logs were read",

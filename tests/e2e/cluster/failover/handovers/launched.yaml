@@ -23,7 +23,7 @@ spec:
       - name: node
         image: @image-mainstay
         imagePullPolicy: Never
-        command: [mainstay, gate, --identity, @identity, --member, @member, --grace, "8",
+        command: [mainstay, signer, --identity, @identity, --member, @member, --grace, "8",
                   --key-from, /secret/priv_validator_key.json, --key-to, /key/key.json, --]
         args: [sh, /script/sign.sh, sh, -c, "exec @start --log_level=consensus:debug,*:info"]
         env:

@@ -48,7 +48,7 @@ fn handover_job_moves_a_validator_and_its_failure_blocks_failover() {
     wait_for("the node to end", || (!runs.exists()).then_some(()));
     let pod = group.pod("b")["metadata"]["uid"].as_str().expect("a uid").to_owned();
     let word =
-        ["release", "val", "--pod", &pod, "--epoch", "2", "--assert", "its node has ended, and may not start"];
+        ["release", "val", "--pod", &pod, "--term", "2", "--assert", "its node has ended, and may not start"];
     group.order(&word).expect("a release");
     group.wait_for_handover("a", 2);
     assert_eq!(group.proof(2), Some(Proof::Asserted));
