@@ -191,11 +191,8 @@ fn log_new(logged: &mut Vec<(bool, String)>, lines: Vec<(bool, String)>) {
     *logged = lines;
 }
 
-/// By a rename, so that a reader never gets half of it.
 fn publish(file: &str, text: &str) -> Result<(), String> {
-    let next = format!("{file}.new");
-    fs::write(&next, text)
-        .and_then(|()| fs::rename(&next, file))
+    mainstay_signer::durable_file::replace(file.as_ref(), text.as_bytes(), 0o666)
         .map_err(|error| format!("failed to write {file}: {error}"))
 }
 

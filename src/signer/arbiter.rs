@@ -89,12 +89,7 @@ impl PinFile {
     }
 
     fn store(&self, pin: &RecordPin) -> io::Result<()> {
-        let draft = self.path.with_extension("new");
-        let mut file = File::create(&draft)?;
-        file.write_all(&serde_json::to_vec(pin)?)?;
-        file.sync_all()?;
-        fs::rename(draft, &self.path)?;
-        self.path.parent().map_or(Ok(()), |folder| File::open(folder)?.sync_all())
+        crate::durable_file::replace(&self.path, &serde_json::to_vec(pin)?, 0o666)
     }
 }
 

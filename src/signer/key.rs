@@ -111,7 +111,8 @@ impl Key {
         of_ours(from, metadata.uid(), geteuid().as_raw())?;
         let text = content(&mut file, from)?;
         let key = Self::parse(&text).map_err(|why| KeyError::Invalid { path: from.to_owned(), why })?;
-        replace(to, &text).map_err(|error| KeyError::Write { path: to.to_owned(), error })?;
+        crate::durable_file::replace(to, &text, 0o600)
+            .map_err(|error| KeyError::Write { path: to.to_owned(), error })?;
         Ok(key)
     }
 
@@ -215,22 +216,6 @@ fn content(file: &mut File, path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError>
     }
     text.truncate(length);
     Ok(text)
-}
-
-/// Replaces the file atomically: no reader sees a partial file or one with another mode.
-fn replace(to: &Path, text: &[u8]) -> io::Result<()> {
-    let mut new = to.as_os_str().to_owned();
-    new.push(".new");
-    let new = PathBuf::from(new);
-    if let Err(error) = fs::remove_file(&new)
-        && error.kind() != io::ErrorKind::NotFound
-    {
-        return Err(error);
-    }
-    let mut file = OpenOptions::new().write(true).create_new(true).mode(0o600).open(&new)?;
-    file.write_all(text)?;
-    file.sync_all()?;
-    fs::rename(&new, to)
 }
 
 /// Overwrites the stack of functions that have returned: `ring` hashes the seed there and does not wipe it.

@@ -33,6 +33,7 @@ pub mod counts;
 pub mod dial;
 #[deny(clippy::disallowed_methods)]
 pub mod double_sign_guard;
+pub mod durable_file;
 pub mod durable_guard;
 #[deny(clippy::disallowed_methods)]
 pub mod first_signature;

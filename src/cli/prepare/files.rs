@@ -8,6 +8,8 @@ use std::{
 };
 
 use mainstay_core::decode::{self, TextError};
+use mainstay_signer::durable_file;
+pub(super) use mainstay_signer::durable_file::sync_folder as sync;
 use rustix::fs::{Access, StatVfsMountFlags};
 
 /// In bytes.
@@ -83,22 +85,15 @@ pub(super) fn is_folder(path: &Path) -> bool {
 
 /// `like`: the owner and the mode that it gets.
 pub(super) fn write(path: &Path, bytes: &[u8], like: Option<&Metadata>) -> io::Result<()> {
-    write_by_draft(path, bytes, like).map_err(failed("write", path))
-}
-
-fn write_by_draft(path: &Path, bytes: &[u8], like: Option<&Metadata>) -> io::Result<()> {
-    let (folder, draft) = (create_parent(path)?, path.with_extension("mainstay-draft"));
-    ignore_absence(fs::remove_file(&draft))?;
-    let mut file = File::create(&draft)?;
-    if let Some(model) = like {
-        // Only root may, and any other user can read its own file.
-        drop(fchown(&file, Some(model.uid()), Some(model.gid())));
-        file.set_permissions(model.permissions())?;
-    }
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&draft, path)?;
-    sync(folder)
+    let fill = |mut file: &File| {
+        if let Some(model) = like {
+            // Only root may, and any other user can read its own file.
+            drop(fchown(file, Some(model.uid()), Some(model.gid())));
+            file.set_permissions(model.permissions())?;
+        }
+        file.write_all(bytes)
+    };
+    create_parent(path).and_then(|_| durable_file::replace_with(path, 0o666, fill)).map_err(failed("write", path))
 }
 
 /// It never overwrites.
@@ -111,10 +106,6 @@ pub(super) fn rename(from: &Path, to: &Path) -> io::Result<()> {
 
 pub(super) fn remove(path: &Path) -> io::Result<()> {
     ignore_absence(if is_folder(path) { fs::remove_dir_all(path) } else { fs::remove_file(path) }).map(drop)
-}
-
-pub(super) fn sync(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
 }
 
 pub(super) fn create_parent(path: &Path) -> io::Result<&Path> {

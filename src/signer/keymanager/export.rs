@@ -12,6 +12,7 @@ use mainstay_signing::key_set::is_bls_key;
 use serde_json::Value;
 
 use super::interchange::Interchange;
+use crate::durable_file;
 
 /// Of a longer history only the watermark is stored, which is all that an import needs (bytes). A history grows by 12 MB a year,
 /// and no term is sealed on a full volume. So a thousand keys take at most 256 MiB.
@@ -34,8 +35,8 @@ impl Histories {
         let all = self.state.join("keys");
         let folder = all.join(key);
         fs::create_dir_all(&folder)?;
-        File::open(&all)?.sync_all()?;
-        File::open(&self.state)?.sync_all()?;
+        durable_file::sync_folder(&all)?;
+        durable_file::sync_folder(&self.state)?;
         Ok(Exports::new(&folder, key))
     }
 
@@ -85,12 +86,7 @@ impl Exports {
         let short = long.map(|all| {
             Interchange::of_key(&all.genesis_validators_root, &self.key, all.watermark(&self.key)).to_json()
         });
-        let draft = self.folder.join("slashing-protection.draft");
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&draft)?;
-        file.write_all(short.as_deref().unwrap_or(text).as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&draft, self.newest())?;
-        File::open(&self.folder)?.sync_all()
+        durable_file::replace(&self.newest(), short.as_deref().unwrap_or(text).as_bytes(), 0o600)
     }
 
     /// Whether an interchange document has signatures of this key. An error if it is invalid or of other keys only.

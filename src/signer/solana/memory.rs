@@ -8,6 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::durable_file;
+
 use ring::signature::{ED25519, UnparsedPublicKey};
 
 use super::options::Options;
@@ -156,13 +158,13 @@ pub fn read_last_vote(file: &Path) -> Option<u64> {
 
 fn store(folder: &Path, name: &str, files: &Files) -> io::Result<()> {
     match files.iter().find(|(one, _)| one == name) {
-        Some((_, bytes)) => replace(folder, name, bytes)?,
+        // Group-writable: the validator may run as another user of the same group.
+        Some((_, bytes)) => durable_file::replace(&folder.join(name), bytes, 0o664),
         None => match fs::remove_file(folder.join(name)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
+            _ => durable_file::sync_folder(folder),
         },
     }
-    File::open(folder)?.sync_all()
 }
 
 fn vouched(name: &str, epoch: u64) -> String {
@@ -181,15 +183,6 @@ fn bounded(path: &Path) -> io::Result<Option<Vec<u8>>> {
         return Err(io::Error::other(format!("it has more than {MOST} bytes")));
     }
     Ok(Some(bytes))
-}
-
-fn replace(folder: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
-    let draft = folder.join(format!("{name}.mainstay"));
-    // Group-writable: the validator may run as another user of the same group.
-    let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o664).open(&draft)?;
-    file.write_all(bytes)?;
-    file.sync_all()?;
-    fs::rename(&draft, folder.join(name))
 }
 
 /// The slot of the last vote in a tower, or else of the root.

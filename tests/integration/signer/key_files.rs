@@ -73,7 +73,7 @@ fn copied_key_file_has_a_private_mode() {
     // Files of an earlier start are replaced, whatever their mode is.
     for before in [None, Some(0o644), Some(0o400)] {
         if let Some(mode) = before {
-            fs::write(folder.path().join("key.json.new"), "half").unwrap();
+            fs::write(folder.path().join("key.json.mainstay-draft"), "half").unwrap();
             fs::set_permissions(&to, fs::Permissions::from_mode(mode)).unwrap();
         }
         assert_eq!(Key::copy(&from, &to).unwrap().public(), key().public());
