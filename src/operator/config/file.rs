@@ -313,25 +313,9 @@ fn require_sinks(place: &str, sinks: &[String], known: &BTreeMap<String, NamedSi
 
 pub(super) fn duration(place: &str, value: Value) -> Result<Duration, Problem> {
     let text: String = typed(place, value)?;
-    let refuse = || {
-        problem(
-            place,
-            format!(
-                "`{}` is not a duration: write a whole number and one unit, such as 500ms, 30s, 5m or 4h",
-                text.escape_debug()
-            ),
-        )
-    };
-    let (number, unit) = text.split_at(text.bytes().take_while(u8::is_ascii_digit).count());
-    let unit = match unit {
-        "ms" => 1,
-        "s" => 1_000,
-        "m" => 60_000,
-        "h" => 3_600_000,
-        _ => return Err(refuse()),
-    };
-    let millis = number.parse::<u32>().map_err(|_| refuse())?;
-    Ok(Duration::from_millis(u64::from(millis) * unit))
+    text.parse()
+        .map(mainstay_resources::Duration::as_std)
+        .map_err(|error| problem(place, error.to_string().escape_debug().to_string()))
 }
 
 pub(super) fn typed<T: DeserializeOwned>(place: &str, value: Value) -> Result<T, Problem> {
