@@ -1,9 +1,8 @@
 //! Faults that are injected between a client and the API server.
 
-use std::{
-    sync::{Mutex, PoisonError},
-    time::Duration,
-};
+use std::time::Duration;
+
+use parking_lot::Mutex;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Effect {
@@ -47,20 +46,20 @@ pub struct Faults(Mutex<Vec<Fault>>);
 impl Faults {
     /// Adds a fault. All faults that match a request apply to it.
     pub fn inject(&self, fault: Fault) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).push(fault);
+        self.0.lock().push(fault);
     }
 
     pub fn clear(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).clear();
+        self.0.lock().clear();
     }
 
     /// Whether every fault was applied to all of its requests.
     pub fn are_over(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).is_empty()
+        self.0.lock().is_empty()
     }
 
     pub(super) fn take(&self, method: &str, path: &str) -> Vec<Effect> {
-        let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut all = self.0.lock();
         let writes = !["GET", "WATCH"].contains(&method);
         let fits = |fault: &&mut Fault| {
             let is_it = ["", method].contains(&fault.method) || (writes && fault.method == "WRITE");

@@ -1,11 +1,9 @@
 //! Evaluates the CEL rules and the patterns of a definition as the API server does.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use kube::core::cel::{CompiledSchema, compile_schema, validate_compiled};
+use parking_lot::Mutex;
 use regex::Regex;
 use serde_json::Value;
 
@@ -44,7 +42,7 @@ impl<T> Cache<T> {
     }
 
     fn get_or_compile(&self, source: &str, compile: impl FnOnce() -> T) -> Arc<T> {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock();
         Arc::clone(known.entry(source.to_owned()).or_insert_with(|| Arc::new(compile())))
     }
 }

@@ -3,7 +3,7 @@
 use std::{
     hash::{BuildHasher, RandomState},
     io,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -15,6 +15,7 @@ use http::{
 use hyper::{server::conn::http1, service::service_fn};
 use hyper_util::rt::TokioIo;
 use jiff::{SignedDuration, Timestamp, fmt::rfc2822};
+use parking_lot::Mutex;
 use reqwest::Url;
 use serde_json::Value;
 use tokio::{
@@ -87,7 +88,7 @@ impl ApiServer {
     }
 
     fn moment(&self) -> Moment {
-        let mut last = self.0.moment.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut last = self.0.moment.lock();
         // A request goes on from its moment with `again`: the complement keeps the next one out of that sequence.
         *last = Moment { now: (self.0.clock)(), random: !last.random }.again();
         *last
@@ -99,7 +100,7 @@ impl ApiServer {
 
     /// Changes the cluster from within this process, without a request.
     pub fn change<T>(&self, act: impl FnOnce(&mut Cluster, Moment) -> T) -> T {
-        let mut cluster = self.cluster();
+        let mut cluster = self.0.cluster.lock();
         let before = cluster.store.version();
         let result = act(&mut cluster, self.moment());
         if cluster.store.version() != before {
@@ -124,19 +125,19 @@ impl ApiServer {
 
     /// All objects of a kind, by namespace and name.
     pub fn list(&self, group: &str, version: &str, plural: &str) -> Vec<Object> {
-        let cluster = self.cluster();
+        let cluster = self.0.cluster.lock();
         let Some(kind) = cluster.kinds.find(group, version, plural) else { return Vec::new() };
         cluster.store.list(&kind.resource, "").map(|(_, object)| Arc::clone(object)).collect()
     }
 
     /// Sets the log of the running container of a pod.
     pub fn set_log(&self, uid: &str, log: String) {
-        self.cluster().logs.insert(uid.to_owned(), log);
+        self.0.cluster.lock().logs.insert(uid.to_owned(), log);
     }
 
     /// The version of the last change.
     pub fn version(&self) -> u64 {
-        self.cluster().store.version()
+        self.0.cluster.lock().store.version()
     }
 
     /// Waits for a change after this version.
@@ -145,10 +146,6 @@ impl ApiServer {
         if self.version() == version {
             changed.await;
         }
-    }
-
-    fn cluster(&self) -> MutexGuard<'_, Cluster> {
-        self.0.cluster.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Serves connections for as long as this is polled.
@@ -279,7 +276,7 @@ impl ApiServer {
     async fn next(&self, watch: &mut Watch, until: Instant) -> Result<Option<String>, Refusal> {
         loop {
             let version = self.version();
-            let events = watch.events(&self.cluster(), (self.0.clock)())?;
+            let events = watch.events(&self.0.cluster.lock(), (self.0.clock)())?;
             if !events.is_empty() {
                 return Ok(Some(events));
             }

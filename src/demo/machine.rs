@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{Ipv4Addr, SocketAddr, TcpListener},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
@@ -19,6 +19,7 @@ use kube::Client;
 use mainstay_apiserver::controllers::Container;
 use mainstay_signer::registry::Identity;
 use mainstay_signing::{Boot, Pod, signing};
+use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
 use tokio::{task::AbortHandle, time::Instant};
 
@@ -247,7 +248,7 @@ impl Machines {
     }
 
     fn state(&self) -> MutexGuard<'_, Running> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.state.lock()
     }
 
     /// The names of the running pods.

@@ -5,7 +5,7 @@ use std::{
     future::poll_fn,
     net::SocketAddr,
     pin::{Pin, pin},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
 };
 
 use bytes::Bytes;
@@ -18,6 +18,7 @@ use http::{
 use http_body_util::{BodyExt, Full};
 use hyper::{body::Incoming, client::conn::http1};
 use hyper_util::rt::TokioIo;
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 
 use super::{client::AGENT, connection::note_connection, transport::SendError};
@@ -73,7 +74,7 @@ pub(super) async fn send(
 
 impl Idle {
     fn replace(&self, connection: Option<Connection>) -> Option<Connection> {
-        std::mem::replace(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner), connection)
+        std::mem::replace(&mut self.0.lock(), connection)
     }
 }
 

@@ -2,10 +2,11 @@
 
 use std::{
     hash::{BuildHasher, RandomState},
-    sync::{Arc, Mutex, PoisonError},
+    sync::Arc,
 };
 
 use jiff::Timestamp;
+use parking_lot::Mutex;
 use tokio::task::JoinError;
 
 use crate::{Clock, SystemClock, Transport};
@@ -35,7 +36,7 @@ impl Environment {
 
     /// For jitter. Not for secrets, nor for values that must be unique.
     pub fn random(&self) -> u64 {
-        self.random.lock().unwrap_or_else(PoisonError::into_inner).u64(..)
+        self.random.lock().u64(..)
     }
 
     /// Starts work that may block, on another thread. In memory it is done at once: the order of threads cannot be repeated.

@@ -1,8 +1,9 @@
 //! The signer's metrics. All labels are closed sets.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use mainstay_signing::signing::{Refusal, Step};
+use parking_lot::Mutex;
 use prometheus_client::{
     encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
@@ -118,12 +119,12 @@ impl Counts {
 
     /// The message of a signer that waits for Mainstay's operator.
     pub fn waits_for(&self) -> Option<String> {
-        self.waits_for.lock().unwrap_or_else(PoisonError::into_inner).clone()
+        self.waits_for.lock().clone()
     }
 
     pub(super) fn set_waiting(&self, message: Option<String>) {
         self.waiting.set(message.is_some().into());
-        *self.waits_for.lock().unwrap_or_else(PoisonError::into_inner) = message;
+        *self.waits_for.lock() = message;
     }
 
     pub fn signed_so_far(&self, step: Step) -> u64 {

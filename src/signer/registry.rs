@@ -1,12 +1,12 @@
 //! The signing record, stored in the status of a `SigningIdentity`. Read from a quorum, written with the version that was
 //! read.
 
-use std::sync::{Mutex, PoisonError};
 use std::{future::Future, time::Duration};
 
 use kube::{Api, Client, api::PostParams, core::ObjectMeta};
 use mainstay_resources::{SigningIdentity, SigningIdentitySpec, SigningIdentityStatus};
 use mainstay_signing::{ANSWER, Record, Unreadable};
+use parking_lot::Mutex;
 
 use crate::arbiter::PinFile;
 
@@ -89,9 +89,7 @@ impl Identity {
     fn seen(&self, object: SigningIdentity) -> Result<Seen, RegistryError> {
         let record = object.status.as_ref().map(Record::try_from).transpose()?;
         if let Some((pin, record)) = self.pin.as_ref().zip(record.as_ref()) {
-            pin.lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .follow(&object.metadata.uid.unwrap_or_default(), record)?;
+            pin.lock().follow(&object.metadata.uid.unwrap_or_default(), record)?;
         }
         let version = object.metadata.resource_version;
         let version =

@@ -7,7 +7,7 @@ use std::{
     hash::{DefaultHasher, Hash, Hasher},
     panic::AssertUnwindSafe,
     sync::{
-        Arc, Mutex, PoisonError, Weak,
+        Arc, Weak,
         atomic::{AtomicU64, Ordering},
     },
     time::Duration,
@@ -20,6 +20,7 @@ use mainstay_core::{
     signal::{Mono, Poll, Signal, Unknown, text::excerpt},
 };
 use mainstay_net::Clock;
+use parking_lot::Mutex;
 use tokio::{
     sync::{Semaphore, mpsc, watch},
     time::Instant,
@@ -119,7 +120,7 @@ struct Permits {
 impl Permits {
     /// Those of a namespace; kept as long as it has a probe.
     fn of(&self, share: &str) -> Arc<Semaphore> {
-        let mut reserved = self.reserved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut reserved = self.reserved.lock();
         reserved.retain(|_, permits| permits.strong_count() > 0);
         let known = reserved.get(share).and_then(Weak::upgrade);
         known.unwrap_or_else(|| {

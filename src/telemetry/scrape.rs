@@ -6,7 +6,7 @@
 
 use std::{
     collections::HashMap,
-    sync::{Arc, LazyLock, Mutex, PoisonError, Weak},
+    sync::{Arc, LazyLock, Weak},
     time::Duration,
 };
 
@@ -16,6 +16,7 @@ use mainstay_core::{
 };
 use mainstay_net::{Client, Clock, Deadline, Piece};
 use mainstay_resources::policy::Exporter;
+use parking_lot::Mutex;
 
 use super::{
     ask::AskError,
@@ -81,8 +82,7 @@ pub(super) struct Lines<'a, S> {
 fn shared(reads: Option<Exporter>, picks: &[Pick], chain: Expected) -> Arc<Extract> {
     type Tables = HashMap<(Option<Exporter>, Vec<Pick>, Expected), Weak<Extract>>;
     static TABLES: LazyLock<Mutex<Tables>> = LazyLock::new(Mutex::default);
-    let (mut tables, key) =
-        (TABLES.lock().unwrap_or_else(PoisonError::into_inner), (reads, picks.to_vec(), chain.clone()));
+    let (mut tables, key) = (TABLES.lock(), (reads, picks.to_vec(), chain.clone()));
     tables.get(&key).and_then(Weak::upgrade).unwrap_or_else(|| {
         let extract = Arc::new(Extract::new(reads, picks, chain));
         tables.retain(|_, table| table.strong_count() > 0);

@@ -1,12 +1,10 @@
 //! Health and metrics of a witness.
 
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use axum::{Router, extract::State, http::StatusCode, routing::get};
 use mainstay_telemetry::witness::Tally;
+use parking_lot::Mutex;
 use prometheus_client::{
     encoding::text::encode,
     metrics::{family::Family, gauge::Gauge},
@@ -43,7 +41,7 @@ impl Default for Vitals {
 
 impl Vitals {
     pub fn note(&self, round: Round) {
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = (Instant::now(), round);
+        *self.0.lock() = (Instant::now(), round);
     }
 
     pub fn router(&self) -> Router {
@@ -57,7 +55,7 @@ impl Vitals {
     }
 
     pub fn find_problem(&self) -> Option<String> {
-        let (at, round) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (at, round) = &*self.0.lock();
         let stuck = (at.elapsed() > STUCK_AFTER).then(|| "no round has ended for a minute".to_owned());
         stuck
             .or_else(|| round.publish_error.clone())
@@ -65,7 +63,7 @@ impl Vitals {
     }
 
     pub fn encode_metrics(&self) -> String {
-        let (_, round) = &*self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let (_, round) = &*self.0.lock();
         let mut registry = Registry::with_prefix("mainstay_witness");
         let count = |count: usize| i64::try_from(count).unwrap_or(i64::MAX);
         for (name, help, value) in [

@@ -1,15 +1,11 @@
 //! The operator processes of a drill, and the faults between them and the cluster.
 
-use std::{
-    collections::BTreeMap,
-    net::IpAddr,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Duration};
 
 use axum::body::Bytes;
 use http::{Method, Request};
 use mainstay_operator::controller::RunError;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::Instant;
 
 use super::{fault::Fault, node::ActiveFault};
@@ -43,7 +39,7 @@ struct Network {
 }
 
 fn lock(network: &Mutex<Network>) -> MutexGuard<'_, Network> {
-    network.lock().unwrap_or_else(PoisonError::into_inner)
+    network.lock()
 }
 
 impl Network {

@@ -1,12 +1,10 @@
 //! A Prometheus that knows only how full the claims are.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use axum::{Json, Router, http::Uri};
 use mainstay_net::Environment;
+use parking_lot::Mutex;
 use serde_json::json;
 
 pub(super) const HOST: &str = "prometheus.test";
@@ -18,16 +16,12 @@ type Shares = BTreeMap<(String, String), f64>;
 pub struct DiskUsage(Arc<Mutex<Shares>>);
 
 impl DiskUsage {
-    fn shares(&self) -> MutexGuard<'_, Shares> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn set(&self, namespace: &str, claim: &str, share: f64) {
-        self.shares().insert((namespace.to_owned(), claim.to_owned()), share);
+        self.0.lock().insert((namespace.to_owned(), claim.to_owned()), share);
     }
 
     pub(super) fn is_empty(&self) -> bool {
-        self.shares().is_empty()
+        self.0.lock().is_empty()
     }
 
     pub(super) fn routes(self, environment: Environment) -> Router {
@@ -38,7 +32,7 @@ impl DiskUsage {
                 let value = if asks_for_times { now.to_string() } else { share.to_string() };
                 json!({"metric": {"namespace": namespace, "persistentvolumeclaim": claim}, "value": [now, value]})
             };
-            let result: Vec<_> = self.shares().iter().map(series).collect();
+            let result: Vec<_> = self.0.lock().iter().map(series).collect();
             std::future::ready(Json(
                 json!({"status": "success", "data": {"resultType": "vector", "result": result}}),
             ))

@@ -9,12 +9,13 @@ use std::{
     fs::File,
     net::SocketAddr,
     path::{Path, PathBuf},
-    sync::{Arc, PoisonError, RwLock},
+    sync::Arc,
 };
 
 pub use allowed::AllowedRequests;
 use http::{HeaderMap, HeaderName, HeaderValue};
 use mainstay_core::decode;
+use parking_lot::RwLock;
 use reqwest::Url;
 
 const LONGEST_FILE: u64 = 16 * 1024;
@@ -57,7 +58,7 @@ impl Bindings {
     }
 
     pub fn bind(&self, of_pods: BTreeMap<SocketAddr, Arc<Credential>>) {
-        *self.of_pods.write().unwrap_or_else(PoisonError::into_inner) = of_pods;
+        *self.of_pods.write() = of_pods;
     }
 
     /// `None` if the request goes without a credential.
@@ -73,10 +74,7 @@ impl Bindings {
                 url.host_str()?.trim_matches(['[', ']']).parse().ok()?,
                 url.port_or_known_default()?,
             );
-            Some((
-                Arc::clone(self.of_pods.read().unwrap_or_else(PoisonError::into_inner).get(&address)?),
-                url.path(),
-            ))
+            Some((Arc::clone(self.of_pods.read().get(&address)?), url.path()))
         })?;
         // Some servers take the method of a call from the query.
         let is_allowed = credential.allowed.has(if path.is_empty() { "/" } else { path }, body)

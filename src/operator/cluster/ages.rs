@@ -4,12 +4,10 @@
 //! are compared with the API server's time only once, when this process first sees the object. An object that appears while
 //! this process leads is new, whatever its timestamp says.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use mainstay_core::signal::{Mono, Now, Server};
+use parking_lot::{Mutex, MutexGuard};
 
 /// An object that is first seen this soon after this process began to lead may be older (milliseconds).
 const TAKEN_OVER: u64 = 30_000;
@@ -70,7 +68,7 @@ impl Ages {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

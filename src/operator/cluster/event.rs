@@ -1,9 +1,6 @@
 //! Writes Kubernetes Events (`events.k8s.io`). kube's recorder reads the machine's clock, so it cannot run in virtual time.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use k8s_openapi::{
     api::{
@@ -22,6 +19,7 @@ use mainstay_core::signal::{
 };
 use mainstay_net::Environment;
 use mainstay_resources::reported::EventReason;
+use parking_lot::Mutex;
 
 use crate::cluster::clients::{DEADLINE, deadline};
 
@@ -82,7 +80,7 @@ impl Events {
             SeriesKey { object, warning: note.warning, reason: note.reason.name(), action: note.action.clone() };
         let now = self.environment.clock.mono();
         let earlier = {
-            let mut recent = self.recent();
+            let mut recent = self.recent.lock();
             recent.retain(|_, (_, written)| now.since(*written) < SERIES_ENDS_AFTER);
             recent.get(&key).map(|(event, _)| event.clone())
         };
@@ -100,7 +98,7 @@ impl Events {
             tracing::warn!(%error, reason = key.reason, name, "could not write an Event");
             return false;
         }
-        self.recent().insert(key, (event, now));
+        self.recent.lock().insert(key, (event, now));
         true
     }
 
@@ -130,10 +128,6 @@ impl Events {
             series: Some(EventSeries { count, last_observed_time: MicroTime(self.environment.timestamp()) }),
             ..event
         }
-    }
-
-    fn recent(&self) -> MutexGuard<'_, BTreeMap<SeriesKey, (Event, Mono)>> {
-        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

@@ -4,13 +4,11 @@
 //! The former leader goes on as the deputy, because it knows what was sent. Another replica steps in if none says that it alerts.
 //! A deputy takes no step and writes nothing.
 
-use std::{
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use mainstay_core::{pod::PodView, signal::Mono};
+use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, peers};
@@ -36,7 +34,7 @@ struct State {
 
 impl Alerting {
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub fn is_on_duty(&self, now: Mono) -> bool {

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
 };
@@ -26,6 +26,7 @@ use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, Phase, SigningIdentity, SigningOrder,
     policy::PortName, policy::Role,
 };
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::SetOnce;
 
 use super::{
@@ -220,39 +221,39 @@ pub struct Known {
 impl Known {
     /// By policy: when the numbers in its status were last made current.
     pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
-        self.written_at.lock().unwrap_or_else(PoisonError::into_inner)
+        self.written_at.lock()
     }
 
     /// By failover group: its signing term, and the height above which its active signer signs.
     pub fn signing_floors(&self) -> MutexGuard<'_, BTreeMap<Key, (u64, u64)>> {
-        self.signing_floors.lock().unwrap_or_else(PoisonError::into_inner)
+        self.signing_floors.lock()
     }
 
     /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.
     pub fn evidence(&self) -> MutexGuard<'_, BTreeMap<String, (String, Mono)>> {
-        self.evidence.lock().unwrap_or_else(PoisonError::into_inner)
+        self.evidence.lock()
     }
 
     pub fn found_ports(&self) -> MutexGuard<'_, FoundPorts> {
-        self.found_ports.lock().unwrap_or_else(PoisonError::into_inner)
+        self.found_ports.lock()
     }
 
     /// By policy, with its uid.
     pub fn outages(&self) -> MutexGuard<'_, BTreeMap<Key, (String, Outages)>> {
-        self.outages.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outages.lock()
     }
 
     /// By network.
     pub fn external(&self) -> MutexGuard<'_, BTreeMap<String, External>> {
-        self.external.lock().unwrap_or_else(PoisonError::into_inner)
+        self.external.lock()
     }
 
     pub fn ledger(&self, network: &str) -> Stored {
-        self.ledgers.lock().unwrap_or_else(PoisonError::into_inner).get(network).cloned().unwrap_or_default()
+        self.ledgers.lock().get(network).cloned().unwrap_or_default()
     }
 
     pub fn set_ledger(&self, network: &str, ledger: &Stored) {
-        self.ledgers.lock().unwrap_or_else(PoisonError::into_inner).insert(network.to_owned(), ledger.clone());
+        self.ledgers.lock().insert(network.to_owned(), ledger.clone());
     }
 }
 
@@ -265,8 +266,7 @@ impl Context {
 
     /// Whether a network is known to belong to another installation or shard, so that this one must not act on it.
     pub fn is_foreign(&self, network: &str) -> bool {
-        self.known.foreign.lock().unwrap_or_else(PoisonError::into_inner).contains(network)
-            || self.is_of_another_shard(network)
+        self.known.foreign.lock().contains(network) || self.is_of_another_shard(network)
     }
 
     pub fn is_of_another_shard(&self, network: &str) -> bool {
@@ -278,7 +278,7 @@ impl Context {
     }
 
     pub fn set_foreign(&self, network: &str, foreign: bool) {
-        let mut known = self.known.foreign.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.known.foreign.lock();
         if foreign {
             known.insert(network.to_owned());
         } else {
@@ -360,13 +360,13 @@ impl Context {
 
     /// Where both locks are needed, this one is taken before that of the fleet state.
     pub fn foresight(&self) -> MutexGuard<'_, Foresight> {
-        self.foresight.lock().unwrap_or_else(PoisonError::into_inner)
+        self.foresight.lock()
     }
 
     /// Locks the fleet state.
     pub fn fleet(&self) -> MutexGuard<'_, Fleet> {
         // Every writer leaves the state consistent, so a panic elsewhere does not invalidate it.
-        self.fleet.lock().unwrap_or_else(PoisonError::into_inner)
+        self.fleet.lock()
     }
 
     /// The facts about Mainstay itself that guards check.

@@ -1,9 +1,6 @@
 //! Finds the claims that could not grow, before their disks are full.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use kube::Client;
 use mainstay_core::{
@@ -13,6 +10,7 @@ use mainstay_core::{
     signal::Mono,
     snapshot::{Claim, PolicySnapshot},
 };
+use parking_lot::{Mutex, MutexGuard};
 
 use super::context::Context;
 use crate::cluster::{self, Failed, Outcome, growth_trial::try_growth};
@@ -33,7 +31,7 @@ pub(super) struct GrowthTrials(Mutex<BTreeMap<Key, BTreeMap<String, Trial>>>);
 
 impl GrowthTrials {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Key, BTreeMap<String, Trial>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub fn forget(&self, policy: &Key) {

@@ -1,9 +1,6 @@
 //! Reads the chains of a relayer. The task belongs to the policy, so what it knows outlasts the restart of a pod.
 
-use std::{
-    sync::{Arc, Mutex, PoisonError},
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use futures::future::{join, join_all};
 use mainstay_core::{
@@ -15,6 +12,7 @@ use mainstay_telemetry::{
     ProbeKey,
     ibc::{Network, REQUEST_EVERY, Reader, Relayer},
 };
+use parking_lot::Mutex;
 use tokio::{sync::mpsc, time::sleep};
 
 use super::{commits::base_url, context::Context};
@@ -38,10 +36,9 @@ pub(super) async fn watch(
     let report = async {
         loop {
             if let Some(stored) = ctx.fleet().late_packet(&policy) {
-                relayer.lock().unwrap_or_else(PoisonError::into_inner).exchange_late_packet(stored);
+                relayer.lock().exchange_late_packet(stored);
             }
-            let poll =
-                relayer.lock().unwrap_or_else(PoisonError::into_inner).report(ctx.clock.mono(), ctx.clock.wall());
+            let poll = relayer.lock().report(ctx.clock.mono(), ctx.clock.wall());
             let pods = ctx.fleet().pods_of(&policy);
             for (_, uid) in pods {
                 let key = ProbeKey::new(TargetKey { policy: policy.clone(), uid }, &source);

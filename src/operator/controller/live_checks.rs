@@ -1,15 +1,13 @@
 //! What the live check before a proposal has found, so that it is not read again at once.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use mainstay_core::{
     plan::{Guard, Refusal, Step},
     signal::Mono,
     snapshot::Live,
 };
+use parking_lot::Mutex;
 
 /// Milliseconds.
 const KEPT: u64 = 60_000;
@@ -29,24 +27,20 @@ struct Check {
 }
 
 impl LiveChecks {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Check>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn note(&self, pod: &str, step: Step, result: Result<Live, Refusal>, now: Mono) {
-        let mut all = self.lock();
+        let mut all = self.0.lock();
         all.retain(|_, check| now.since(check.at) < KEPT);
         all.insert(pod.to_owned(), Check { at: now, step, result });
     }
 
     /// For the check before the lock. Another one follows before the step.
     pub fn take_passed(&self, pod: &str, step: Step, now: Mono) -> Option<Live> {
-        self.lock().remove(pod).filter(|check| check.step == step && now.since(check.at) < KEPT)?.result.ok()
+        self.0.lock().remove(pod).filter(|check| check.step == step && now.since(check.at) < KEPT)?.result.ok()
     }
 
     /// A refusal that is likely to last, as those of all pods on lost machines do.
     pub fn find_refusal(&self, pod: &str, step: Step, now: Mono) -> Option<Refusal> {
-        let all = self.lock();
+        let all = self.0.lock();
         let valid_for = ((all.len() as u64).saturating_sub(FEW) * FOR_EACH).min(KEPT);
         let refusal = all
             .get(pod)

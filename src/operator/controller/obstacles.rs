@@ -1,9 +1,6 @@
 //! Obstacles to steps that only objects show which are not cached: Services and disruption budgets.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::BTreeMap;
 
 use mainstay_core::{
     limitations::{EvictionObstacle, ServiceObstacle, find_eviction_obstacle, restarts_by_eviction},
@@ -12,6 +9,7 @@ use mainstay_core::{
     signal::Mono,
     snapshot::{PolicySnapshot, TargetSnapshot},
 };
+use parking_lot::Mutex;
 
 use super::context::Context;
 use crate::cluster::{
@@ -36,16 +34,12 @@ impl<T> Default for Obstacles<T> {
 }
 
 impl<T: Clone> Obstacles<T> {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Key, (Mono, Option<T>)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     pub fn forget_policy(&self, key: &Key) {
-        self.lock().remove(key);
+        self.0.lock().remove(key);
     }
 
     pub fn get(&self, key: &Key) -> Option<T> {
-        self.lock().get(key)?.1.clone()
+        self.0.lock().get(key)?.1.clone()
     }
 
     /// If `read` fails, what was known stays.
@@ -66,12 +60,13 @@ impl<T: Clone> Obstacles<T> {
         };
         if ctx.leads()
             && self
+                .0
                 .lock()
                 .get(&key)
                 .is_none_or(|(read_at, _)| now.since(*read_at) >= every && !ctx.are_steps_waiting())
         {
             let found = read.await.unwrap_or_else(|_| self.get(&key));
-            self.lock().insert(key.clone(), (now, found));
+            self.0.lock().insert(key.clone(), (now, found));
         }
         self.get(&key)
     }

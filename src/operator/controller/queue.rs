@@ -5,11 +5,12 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     future::Future,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 
 use mainstay_core::signal::Mono;
 use mainstay_net::Clock;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::{sync::Notify, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -92,12 +93,12 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// Whether a key above [`Priority::Low`] waits for a worker.
     pub fn has_backlog(&self) -> bool {
-        self.due().has_backlog()
+        self.due.lock().has_backlog()
     }
 
     /// Since when such keys have waited or run. A break counts only if deferred work has had its turn.
     pub fn busy_since(&self) -> Option<Mono> {
-        let due = self.due();
+        let due = self.due.lock();
         due.deferral.filter(|_| due.is_busy).map(|(start, _)| start)
     }
 
@@ -108,22 +109,18 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// Makes `key` due at `at`, unless it is due earlier already.
     pub fn push(&self, key: K, at: Mono) {
-        self.due().push(key, at);
+        self.due.lock().push(key, at);
         self.woken.notify_one();
     }
 
     /// Gives the next call of a queued key at least the normal priority.
     pub fn promote(&self, key: &K) {
-        let mut due = self.due();
+        let mut due = self.due.lock();
         let Some(&at) = due.at.get(key) else { return };
         due.promoted.insert(key.clone());
         if let Some(entry) = due.ready[Priority::Low as usize].take(&(at, key.clone())) {
             due.ready[Priority::Normal as usize].insert(entry);
         }
-    }
-
-    fn due(&self) -> MutexGuard<'_, Due<K>> {
-        self.due.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// How long the oldest running call has taken (milliseconds); 0 when none runs.
@@ -132,13 +129,13 @@ impl<K: Ord + Clone> Queue<K> {
     }
 
     fn begun(&self) -> MutexGuard<'_, BTreeMap<K, (Mono, Priority)>> {
-        self.begun.lock().unwrap_or_else(PoisonError::into_inner)
+        self.begun.lock()
     }
 
     /// Begins a due key that does not run and has a free worker, or returns when the next one is due.
     fn pop(&self, now: Mono, concurrency: usize) -> Result<K, Option<Mono>> {
         use Priority::{High, Low, Normal};
-        let (mut due, mut begun) = (self.due(), self.begun());
+        let (mut due, mut begun) = (self.due.lock(), self.begun());
         // The priority of a key that runs may be another when it has ended.
         while let Some(next) =
             due.later.iter().find(|(_, key)| !begun.contains_key(key)).filter(|(at, _)| *at <= now).cloned()
@@ -288,7 +285,7 @@ mod tests {
             move |key: usize| {
                 let (done, stop) = (Arc::clone(&done), stop.clone());
                 async move {
-                    let mut done = done.lock().unwrap();
+                    let mut done = done.lock();
                     done.push(key);
                     if done.len() >= 2 * KEYS {
                         stop.cancel();
@@ -299,7 +296,7 @@ mod tests {
             }
         };
         run("test", Arc::clone(&queue), Arc::new(SystemClock::start()), 8, stop, work).await;
-        let mut first: Vec<usize> = done.lock().unwrap()[..KEYS].to_vec();
+        let mut first: Vec<usize> = done.lock()[..KEYS].to_vec();
         first.sort_unstable();
         assert_eq!(first, (0..KEYS).collect::<Vec<_>>(), "every key runs once before any runs twice");
     }

@@ -4,13 +4,11 @@
 //! This is not an escalation step and no guard applies: it disrupts nothing, and a pause, the emergency stop or an old
 //! schema must not keep a new pod from serving.
 
-use std::{
-    collections::BTreeSet,
-    sync::{Arc, MutexGuard, PoisonError},
-};
+use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_core::pod::{PodView, Switch};
 use mainstay_resources::reported::{EventAction, EventReason};
+use parking_lot::MutexGuard;
 
 use super::{context::Context, labelling::CATCHES_UP, report};
 use crate::cluster::{self, Outcome, event::Note, observe::object_ref, watch::Key};
@@ -100,7 +98,7 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
 
 fn left_unready(ctx: &Context) -> MutexGuard<'_, BTreeSet<Key>> {
     // A panic elsewhere cannot leave the set inconsistent.
-    ctx.known.left_unready.lock().unwrap_or_else(PoisonError::into_inner)
+    ctx.known.left_unready.lock()
 }
 
 /// The retry delay after this outcome (milliseconds).

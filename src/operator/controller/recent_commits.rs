@@ -3,13 +3,14 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
 use mainstay_core::signal::Mono;
 use mainstay_net::Client;
 use mainstay_telemetry::cometbft::{Commit, commit_at};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::OnceCell;
 
 use super::back_off::choose_pause;
@@ -58,7 +59,7 @@ impl RecentCommits {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 
@@ -121,7 +122,7 @@ mod tests {
         let (clock, requests) = (Arc::new(AtomicU64::new(0)), Arc::new(Mutex::new(Vec::new())));
         let (now, noted) = (Arc::clone(&clock), Arc::clone(&requests));
         let canned = move |_: &str, _: &[u8]| {
-            noted.lock().unwrap().push(now.load(SeqCst));
+            noted.lock().push(now.load(SeqCst));
             answer(now.load(SeqCst))
         };
         let (client, recent) = (Client::canned(Arc::new(canned)).unwrap(), RecentCommits::default());
@@ -131,7 +132,7 @@ mod tests {
             clock.store(second, SeqCst);
             results += usize::from(recent.read(&client, &query, Mono(second * 1000)).await.is_some());
         }
-        (requests.lock().unwrap().clone(), results)
+        (requests.lock().clone(), results)
     }
 
     #[tokio::test]

@@ -1,14 +1,11 @@
 //! Reads of which hundreds of reconciles need the same answer when many pods fail at once. The last check before a step still
 //! reads its pod, the endpoints, the ledger and the emergency stop by itself.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mainstay_core::{pod::PodView, signal::Mono, snapshot::Stop};
 use mainstay_resources::NetworkLedgerSpec;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::OnceCell;
 
 use super::context::Context;
@@ -45,7 +42,7 @@ impl<T, const VALID_FOR: u64> Default for Answers<T, VALID_FOR> {
 
 impl<T: Clone, const VALID_FOR: u64> Answers<T, VALID_FOR> {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Answer<T>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     async fn get_or_read(
@@ -79,14 +76,7 @@ impl Context {
         change: impl Fn(&NetworkLedgerSpec) -> Result<NetworkLedgerSpec, E>,
     ) -> Result<NetworkLedgerSpec, SwapError<E>> {
         let reads = &self.known.reads;
-        let turn = Arc::clone(
-            reads
-                .ledger_turns
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .entry(network.to_owned())
-                .or_default(),
-        );
+        let turn = Arc::clone(reads.ledger_turns.lock().entry(network.to_owned()).or_default());
         let turn = tokio::time::timeout(TURN_WITHIN, turn.lock()).await;
         let asked_at = self.clock.mono();
         let result = ledger::swap(&self.clients.actuator, network, change).await;

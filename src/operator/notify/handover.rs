@@ -5,7 +5,7 @@
 use std::{
     collections::BTreeMap,
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -13,6 +13,7 @@ use std::{
 
 use jiff::{SignedDuration, Timestamp};
 use mainstay_core::signal::text::first_bytes;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::{
     sync::{Notify, oneshot},
@@ -59,7 +60,7 @@ pub(super) struct Handover {
 
 impl Handover {
     pub fn inherited(&self) -> MutexGuard<'_, Inherited> {
-        self.inherited.lock().unwrap_or_else(PoisonError::into_inner)
+        self.inherited.lock()
     }
 
     pub fn is_expected(&self) -> bool {

@@ -7,13 +7,14 @@
 
 use std::{
     collections::{BTreeMap, btree_map},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
     time::Duration,
 };
 
 use jiff::Timestamp;
 use mainstay_core::{cause::Cause, signal::text::first_bytes};
 use mainstay_net::Environment;
+use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
@@ -373,7 +374,7 @@ impl Notifier {
     }
 
     fn ended(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
-        self.ended.lock().unwrap_or_else(PoisonError::into_inner)
+        self.ended.lock()
     }
 
     fn close(&self, alert: &ActiveAlert, names: &[String], at: Timestamp) {
@@ -401,7 +402,7 @@ impl Notifier {
     }
 
     fn standing(&self) -> MutexGuard<'_, BTreeMap<String, ActiveAlert>> {
-        self.standing.lock().unwrap_or_else(PoisonError::into_inner)
+        self.standing.lock()
     }
 }
 

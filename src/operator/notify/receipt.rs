@@ -1,7 +1,8 @@
 //! The combined delivery result of a notice over all its sinks.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
 /// The delivery result of a notice.
@@ -30,20 +31,20 @@ impl Receipt {
     }
 
     pub(super) fn answer(&self, delivery: Delivery) {
-        if let Some(answer) = self.answer.lock().unwrap_or_else(PoisonError::into_inner).take() {
+        if let Some(answer) = self.answer.lock().take() {
             // The receiver may have been dropped.
             drop(answer.send(delivery));
         }
     }
 
     pub(super) fn fail(&self, sink: &str, why: &str) {
-        self.failures.lock().unwrap_or_else(PoisonError::into_inner).push(format!("{sink}: {why}"));
+        self.failures.lock().push(format!("{sink}: {why}"));
     }
 }
 
 impl Drop for Receipt {
     fn drop(&mut self) {
-        let failures = std::mem::take(self.failures.get_mut().unwrap_or_else(PoisonError::into_inner));
+        let failures = std::mem::take(self.failures.get_mut());
         let why = if failures.is_empty() { "the process is stopping".to_owned() } else { failures.join("; ") };
         self.answer(Delivery::GaveUp { why });
     }

@@ -3,9 +3,10 @@
 
 use std::{
     fmt,
-    sync::{Arc, Mutex, OnceLock, PoisonError, atomic::AtomicU64},
+    sync::{Arc, OnceLock, atomic::AtomicU64},
 };
 
+use parking_lot::Mutex;
 use prometheus_client::{
     encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder, text},
     metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
@@ -184,7 +185,7 @@ impl fmt::Debug for Metrics {
 impl Metrics {
     /// Runs `refresh` before each scrape, for gauges that change with the time. It must be quick and must not add another.
     pub fn before_scrape(&self, refresh: impl Fn(&Self) + Send + Sync + 'static) {
-        self.inner.refresh.lock().unwrap_or_else(PoisonError::into_inner).push(Box::new(refresh));
+        self.inner.refresh.lock().push(Box::new(refresh));
     }
 
     /// Sets the function that writes the metrics of networks and targets. Only the first one counts.
@@ -204,7 +205,7 @@ impl Metrics {
 
     /// All metrics as OpenMetrics text.
     pub fn encode(&self) -> Result<String, fmt::Error> {
-        for refresh in self.inner.refresh.lock().unwrap_or_else(PoisonError::into_inner).iter() {
+        for refresh in self.inner.refresh.lock().iter() {
             refresh(self);
         }
         let mut body = String::new();

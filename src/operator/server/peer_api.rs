@@ -3,7 +3,7 @@
 
 use std::{
     fmt,
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
 };
 
 use axum::{
@@ -12,6 +12,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use mainstay_core::signal::PeerObservation;
+use parking_lot::Mutex;
 
 use super::ServedState;
 
@@ -44,7 +45,7 @@ impl PeerApi {
     }
 
     pub fn set_duty(&self, duty: Duty) {
-        *self.duty.lock().unwrap_or_else(PoisonError::into_inner) = duty;
+        *self.duty.lock() = duty;
     }
 }
 
@@ -65,5 +66,5 @@ pub(super) async fn report(
 }
 
 pub(super) async fn report_duty(State(vitals): State<ServedState>) -> axum::Json<Duty> {
-    axum::Json(*vitals.peer_api.duty.lock().unwrap_or_else(PoisonError::into_inner))
+    axum::Json(*vitals.peer_api.duty.lock())
 }

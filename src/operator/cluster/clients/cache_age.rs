@@ -1,11 +1,9 @@
 //! Tracks the age of the caches, because a frozen watch looks like one without events.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, PoisonError},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_core::signal::Mono;
+use parking_lot::Mutex;
 
 /// When each stream of each kind was last alive: a list, the start of a watch, or an event, including bookmarks.
 #[derive(Clone, Debug, Default)]
@@ -30,7 +28,7 @@ impl CacheAge {
     /// The age (milliseconds) of the cache of a kind, given by its plural such as `pods`: that of its oldest stream. `None`
     /// if it has no stream, or one that was never alive.
     pub fn age(&self, kind: &str, now: Mono) -> Option<u64> {
-        let streams = self.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let streams = self.streams.lock();
         let mut oldest = None;
         for (_, beat) in streams.iter().filter(|(key, _)| key.kind == kind) {
             let age = now.since((*beat)?);
@@ -42,7 +40,7 @@ impl CacheAge {
     /// Registers a stream of a kind, in one namespace or in all.
     pub fn stream(&self, kind: &str, namespace: Option<&str>) -> Pulse {
         let key = StreamKey { kind: kind.to_owned(), namespace: namespace.map(ToOwned::to_owned) };
-        self.streams.lock().unwrap_or_else(PoisonError::into_inner).insert(key.clone(), None);
+        self.streams.lock().insert(key.clone(), None);
         Pulse { ages: self.clone(), key }
     }
 }
@@ -50,7 +48,7 @@ impl CacheAge {
 impl Pulse {
     /// The stream was alive at `at`.
     pub fn beat(&self, at: Mono) {
-        let mut streams = self.ages.streams.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut streams = self.ages.streams.lock();
         if let Some(beat) = streams.get_mut(&self.key) {
             *beat = Some(beat.map_or(at, |known| known.max(at)));
         }
@@ -59,7 +57,7 @@ impl Pulse {
 
 impl Drop for Pulse {
     fn drop(&mut self) {
-        self.ages.streams.lock().unwrap_or_else(PoisonError::into_inner).remove(&self.key);
+        self.ages.streams.lock().remove(&self.key);
     }
 }
 

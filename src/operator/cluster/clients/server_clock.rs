@@ -1,10 +1,11 @@
 //! Estimates the API servers' time.
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use futures::{FutureExt, TryFutureExt, future::BoxFuture};
 use http::{Response, header::DATE};
 use mainstay_core::signal::{Mono, Now, Server};
+use parking_lot::Mutex;
 
 use super::{
     MonoClock,
@@ -32,7 +33,7 @@ struct Heard {
 impl ServerClock {
     /// The API servers' time; `None` before the first answer.
     pub fn now(&self, mono: Mono) -> Option<Server> {
-        let mut state = self.state();
+        let mut state = self.state.lock();
         let now = state.estimate.as_ref()?.now(mono);
         // Slightly earlier than the last returned time: the estimate became more exact. Much earlier: the clock was set
         // back.
@@ -43,20 +44,20 @@ impl ServerClock {
 
     /// Compares the clocks. Must be called regularly, because only a lasting difference is reported.
     pub fn compare(&self, now: Now) -> Skew {
-        self.state().machine.compare(now);
+        self.state.lock().machine.compare(now);
         self.skew(now.mono)
     }
 
     /// The reported differences between the clocks.
     pub fn skew(&self, now: Mono) -> Skew {
-        let state = self.state();
+        let state = self.state.lock();
         let servers = state.estimate.as_ref().and_then(|estimate| estimate.spread(now));
         Skew { servers, machine: state.machine.apart() }
     }
 
     /// Adds a `Date` that arrived at `at`, in the answer to a request that was sent at `asked_at`.
     fn note_answer(&self, date: Server, asked_at: Mono, at: Mono) {
-        match &mut self.state().estimate {
+        match &mut self.state.lock().estimate {
             Some(estimate) if at.since(asked_at) <= SLOWEST_ANSWER => estimate.hear(date, at),
             Some(estimate) => estimate.hear_slow(date, asked_at, at),
             first @ None => *first = Some(Estimate::new(date, at)),
@@ -83,10 +84,6 @@ impl ServerClock {
             };
             answer.inspect_ok(read_date).boxed()
         }
-    }
-
-    fn state(&self) -> MutexGuard<'_, Heard> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 

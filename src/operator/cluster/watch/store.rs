@@ -3,10 +3,11 @@
 use std::{
     collections::BTreeSet,
     mem,
-    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+    sync::{Arc, Weak},
 };
 
 use mainstay_core::signal::Mono;
+use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::{Notify, watch};
 
 use super::{
@@ -68,28 +69,28 @@ impl<K> Store<K> {
 
     /// The object with that name, if it exists and can be read. The namespace of cluster-scoped kinds is empty.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<K>> {
-        self.inner().table.get(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
+        self.shared.inner.lock().table.get(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
     }
 
     /// All objects that can be read, by namespace and name.
     pub fn list(&self) -> Vec<Arc<K>> {
-        self.inner().table.list()
+        self.shared.inner.lock().table.list()
     }
 
     /// The object with that name, if it cannot be read.
     pub fn unreadable(&self, namespace: &str, name: &str) -> Option<Arc<Invalid>> {
-        self.inner().table.unreadable(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
+        self.shared.inner.lock().table.unreadable(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
     }
 
     /// All objects that cannot be read.
     pub fn invalid(&self) -> Vec<Arc<Invalid>> {
-        self.inner().table.invalid()
+        self.shared.inner.lock().table.invalid()
     }
 
     /// Subscribes to changes. The first result has all existing objects.
     pub fn subscribe(&self) -> Changes {
         let dirty = Arc::new(Dirty::default());
-        let mut inner = self.inner();
+        let mut inner = self.shared.inner.lock();
         dirty.mark(inner.table.keys().cloned());
         inner.subscribers.retain(|other| other.strong_count() > 0);
         inner.subscribers.push(Arc::downgrade(&dirty));
@@ -110,7 +111,7 @@ impl<K> Store<K> {
 
     /// The state of the first waiting stream, else of the first that has not started, else live.
     pub fn state(&self) -> WatchState {
-        let inner = self.inner();
+        let inner = self.shared.inner.lock();
         for stream in &inner.streams {
             if let (WatchState::Waiting(why), Some(namespace)) = (&stream.state, &stream.namespace) {
                 return WatchState::Waiting(format!("{} in {namespace}: {why}", self.kind()));
@@ -138,7 +139,7 @@ impl<K> Store<K> {
     /// Stores an added or modified object; returns whether that was a change.
     pub(super) fn apply(&self, object: Guarded<K>) -> bool {
         let key = object.head.key.clone();
-        let mut inner = self.inner();
+        let mut inner = self.shared.inner.lock();
         let news = inner.table.apply(object);
         if news {
             inner.report(&BTreeSet::from([key]));
@@ -148,7 +149,7 @@ impl<K> Store<K> {
 
     /// Applies a deletion; returns whether that was a change.
     pub(super) fn remove(&self, head: &Head) -> bool {
-        let mut inner = self.inner();
+        let mut inner = self.shared.inner.lock();
         let news = inner.table.remove(head);
         if news {
             inner.report(&BTreeSet::from([head.key.clone()]));
@@ -157,13 +158,13 @@ impl<K> Store<K> {
     }
 
     pub(super) fn share(&self, mut listed: Guarded<K>) -> Guarded<K> {
-        self.inner().table.share(&mut listed);
+        self.shared.inner.lock().table.share(&mut listed);
         listed
     }
 
     /// Stores the complete list of a stream.
     pub(super) fn replace(&self, stream: usize, list: Vec<Guarded<K>>) {
-        let mut inner = self.inner();
+        let mut inner = self.shared.inner.lock();
         let Inner { table, streams, .. } = &mut *inner;
         let Some(status) = streams.get_mut(stream) else { return };
         let changed = table.replace(status.namespace.as_deref(), list);
@@ -178,16 +179,11 @@ impl<K> Store<K> {
 
     /// Sets the state of a stream; returns whether it changed.
     pub(super) fn set_state(&self, stream: usize, state: WatchState) -> bool {
-        let mut inner = self.inner();
+        let mut inner = self.shared.inner.lock();
         let Some(status) = inner.streams.get_mut(stream) else { return false };
         let news = status.state != state;
         status.state = state;
         news
-    }
-
-    fn inner(&self) -> MutexGuard<'_, Inner<K>> {
-        // Every change leaves the table consistent, so a poisoned lock is harmless.
-        self.shared.inner.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -229,6 +225,6 @@ impl Dirty {
     }
 
     fn keys(&self) -> MutexGuard<'_, BTreeSet<Key>> {
-        self.keys.lock().unwrap_or_else(PoisonError::into_inner)
+        self.keys.lock()
     }
 }

@@ -1,10 +1,7 @@
 //! What validators did in the last blocks, as the chain recorded it. Read from a node of the network while a page about them
 //! is open: once for all its validators.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    sync::{Mutex, MutexGuard, PoisonError},
-};
+use std::collections::{BTreeMap, VecDeque};
 
 use futures::{StreamExt as _, stream};
 use mainstay_core::{
@@ -13,6 +10,7 @@ use mainstay_core::{
     signal::{Mono, Signal},
 };
 use mainstay_telemetry::cometbft::{Commit, commit_at};
+use parking_lot::Mutex;
 
 use super::super::context::Context;
 use crate::{cluster::watch::Key, dashboard::Mark};
@@ -40,28 +38,24 @@ impl Blocks {
     /// Reads the blocks that are new.
     pub(super) async fn update(&self, ctx: &Context, network: &str) {
         let now = ctx.clock.mono();
-        let known = self.lock().get(network).map_or(0, |commits| commits.height);
+        let known = self.0.lock().get(network).map_or(0, |commits| commits.height);
         let Some((head, base)) = find_node(ctx, network, now) else { return };
         // The votes for the newest block are complete only in the next one.
         let last = head.saturating_sub(1);
         let from = (known + 1).max(last.saturating_sub(SHOWN as u64 - 1)).max(1);
         let read = stream::iter(from..=last).map(|height| commit_at(&ctx.probes, &base, height)).buffered(AT_ONCE);
         let read: Vec<_> = read.take_while(|commit| std::future::ready(commit.is_some())).collect().await;
-        self.lock().entry(network.to_owned()).or_default().add(from, read.into_iter().flatten().collect(), now);
+        self.0.lock().entry(network.to_owned()).or_default().add(from, read.into_iter().flatten().collect(), now);
     }
 
     /// What a validator did in the last blocks, and the height of the last one.
     pub(super) fn list_marks(&self, network: &str, address: &str) -> (Vec<Mark>, u64) {
         let list = |of: &Commits| (of.newest.iter().map(|commit| mark(commit, address)).collect(), of.height);
-        self.lock().get(network).map_or_default(list)
+        self.0.lock().get(network).map_or_default(list)
     }
 
     pub(super) fn forget_unused(&self, now: Mono) {
-        self.lock().retain(|_, commits| now.since(commits.used_at) < KEPT);
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Commits>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock().retain(|_, commits| now.since(commits.used_at) < KEPT);
     }
 }
 

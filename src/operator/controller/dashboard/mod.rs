@@ -7,7 +7,7 @@ mod target;
 
 use std::{
     sync::{
-        Arc, Mutex, MutexGuard, PoisonError,
+        Arc,
         atomic::{AtomicBool, Ordering},
     },
     time::Duration,
@@ -25,6 +25,7 @@ use mainstay_core::{
     snapshot::Stop,
 };
 use mainstay_net::ServeError;
+use parking_lot::{Mutex, MutexGuard};
 use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, report::timestamp};
@@ -116,10 +117,7 @@ impl Source {
         }
         loop {
             let journal = stores.remediations.list();
-            self.incidents
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner)
-                .group(journal.iter().map(AsRef::as_ref), []);
+            self.incidents.lock().group(journal.iter().map(AsRef::as_ref), []);
             drop(journal);
             tokio::time::sleep(READ_AHEAD_EVERY).await;
         }
@@ -127,7 +125,7 @@ impl Source {
 
     /// Where both locks are needed, this one is taken before that of the fleet state.
     fn signals(&self) -> MutexGuard<'_, SignalHistory> {
-        self.signals.lock().unwrap_or_else(PoisonError::into_inner)
+        self.signals.lock()
     }
 
     /// Lets `mainstay dashboard` read the details of policies and targets.
@@ -225,12 +223,12 @@ impl dashboard::Source for Source {
             let fresh = |of: &(Option<Mono>, Arc<State>)| {
                 of.0.filter(|at| now.mono.since(*at) < SHARED).map(|_| Arc::clone(&of.1))
             };
-            if let Some(state) = fresh(&self.state.lock().unwrap_or_else(PoisonError::into_inner)) {
+            if let Some(state) = fresh(&self.state.lock()) {
                 return state;
             }
             let stop = self.stop(now.mono).await;
             let state = Arc::new(self.objects(now, stop));
-            *self.state.lock().unwrap_or_else(PoisonError::into_inner) = (Some(now.mono), Arc::clone(&state));
+            *self.state.lock() = (Some(now.mono), Arc::clone(&state));
             state
         })
     }

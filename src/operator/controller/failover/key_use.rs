@@ -3,7 +3,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
 
 use futures::{StreamExt, stream};
@@ -24,6 +24,7 @@ use mainstay_signing::{
     who_signs::after,
 };
 use mainstay_telemetry::{cometbft::SigningKey, key_activity::read_own_key};
+use parking_lot::{Mutex, MutexGuard};
 
 use super::{
     memory::Watched,
@@ -69,7 +70,7 @@ struct Asked {
 impl Reported {
     fn all(&self) -> MutexGuard<'_, BTreeMap<String, Asked>> {
         // Plain data, which stays consistent if another thread panics.
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

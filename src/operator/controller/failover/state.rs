@@ -2,8 +2,10 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::Arc,
 };
+
+use parking_lot::{Mutex, MutexGuard};
 
 use crate::{cluster::watch::Key, controller::context::Context};
 
@@ -51,6 +53,6 @@ impl Controller {
 
     fn all(&self) -> MutexGuard<'_, BTreeMap<Key, Watched>> {
         // Plain data, which stays consistent if another thread panics.
-        self.memory.lock().unwrap_or_else(PoisonError::into_inner)
+        self.memory.lock()
     }
 }

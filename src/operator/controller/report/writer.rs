@@ -1,15 +1,12 @@
 //! Writes Events and the status of policies and networks, so that no reconcile waits for that. A newer report replaces one that is
 //! not written yet. Reports wait for steps, are limited in rate, and slow down with the API server.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
-    time::Duration,
-};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use kube::ResourceExt;
 use mainstay_core::signal::Mono;
 use mainstay_resources::{Network, NetworkStatus, NodeHealthPolicy, policy::NodeHealthPolicyStatus};
+use parking_lot::{Mutex, MutexGuard};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -64,7 +61,7 @@ impl Writer {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Subject, Arc<Report>>> {
-        self.waiting.lock().unwrap_or_else(PoisonError::into_inner)
+        self.waiting.lock()
     }
 
     pub(super) fn submit(&self, subject: Subject, report: Report, due: Mono) {

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::{Arc, Mutex, OnceLock, PoisonError},
+    sync::{Arc, OnceLock},
 };
 
 use futures::future::BoxFuture;
@@ -12,6 +12,7 @@ use mainstay_analysis::incidents::{History, Incident};
 use mainstay_resources::{
     FailoverGroup, Network, NodeHealthPolicy, NodeRemediation, policy::Mode, reported::ConditionType,
 };
+use parking_lot::Mutex;
 use serde::Serialize;
 
 use super::{Filter, FoundTargets, Lookup, PolicyDetails};
@@ -67,7 +68,7 @@ impl State {
     /// Past and present ones, oldest first.
     pub fn incidents(&self) -> &[Incident] {
         self.incidents.get_or_init(|| {
-            let mut history = self.history.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut history = self.history.lock();
             history.group(self.remediations.iter().map(AsRef::as_ref), self.policies.iter().map(AsRef::as_ref))
         })
     }
