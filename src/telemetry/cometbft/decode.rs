@@ -288,20 +288,7 @@ struct Header {
 
 /// Decodes standard base 64 of at most `most` bytes.
 pub(super) fn base64(text: &str, most: usize) -> Option<Vec<u8>> {
-    const DIGITS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    let digits = text.trim_end_matches('=');
-    if digits.len() > (most * 4).div_ceil(3) {
-        return None;
-    }
-    let (mut bits, mut count, mut bytes) = (0_u32, 0, Vec::new());
-    for digit in digits.bytes() {
-        let value = DIGITS.iter().position(|known| *known == digit)?;
-        bits = (bits << 6) | u32::try_from(value).ok()?;
-        count += 6;
-        if count >= 8 {
-            count -= 8;
-            bytes.push(u8::try_from((bits >> count) & 0xff).ok()?);
-        }
-    }
-    Some(bytes)
+    use base64::{Engine, engine::general_purpose::STANDARD_NO_PAD};
+    let digits = Some(text.trim_end_matches('=')).filter(|digits| digits.len() <= (most * 4).div_ceil(3))?;
+    STANDARD_NO_PAD.decode(digits).ok()
 }
