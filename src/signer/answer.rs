@@ -6,9 +6,7 @@
 use super::{
     double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
     key::Signature,
-    privval::{
-        Malformed, Proposal, Reply, Request, Timestamp, Vote, canonical, canonical::Signed, request::Unfit,
-    },
+    privval::{Proposal, Reply, Request, Timestamp, Vote, canonical, canonical::Signed, request::Unfit},
 };
 
 /// One key on one chain.
@@ -55,18 +53,18 @@ struct Refusal {
 }
 
 impl Validator {
-    /// Appends the answer to `message` to `out`, unless it returns something to be signed first.
+    /// Appends the answer to `request` to `out`, unless it returns something to be signed first.
     pub fn decide<'a, A: DoubleSignGuard>(
         &self,
-        message: &'a [u8],
+        request: Request<'a>,
         double_sign_guard: &mut A,
         out: &mut Vec<u8>,
-    ) -> Result<(Outcome, Option<Approved<'a>>), Malformed> {
+    ) -> (Outcome, Option<Approved<'a>>) {
         let mut reply = |reply: Reply<'_>, outcome| {
             reply.write(out);
             (outcome, None)
         };
-        Ok(match Request::read(message)? {
+        match request {
             Request::Ping => reply(Reply::Pong, Outcome::Ping),
             // The bytes could be those of a vote, which would bypass the guard.
             Request::Bytes => reply(Reply::NoBytes("this signer signs only votes and proposals"), Outcome::Unfit),
@@ -82,7 +80,7 @@ impl Validator {
                 Ok((outcome, time)) => (outcome, Some(Approved::Proposal(Proposal { time, ..proposal }))),
                 Err(Refusal { outcome, why }) => reply(Reply::NoProposal(&why), outcome),
             },
-        })
+        }
     }
 
     /// Whether a vote is signed, and with which time.

@@ -4,7 +4,7 @@ use super::{
     answer::{Approved, Outcome, Signatures, Validator},
     double_sign_guard::DoubleSignGuard,
     key::Key,
-    privval::Malformed,
+    privval::{Decoded, Malformed},
 };
 
 pub trait KeyStore {
@@ -51,7 +51,8 @@ impl<K: KeyStore> Signer<K> {
         double_sign_guard: &mut A,
         out: &mut Vec<u8>,
     ) -> Result<Outcome, Malformed> {
-        let (outcome, approved) = self.validator.decide(message, double_sign_guard, out)?;
+        let message = Decoded::read(message)?;
+        let (outcome, approved) = self.validator.decide(message.to_request()?, double_sign_guard, out);
         let Some(approved) = approved else { return Ok(outcome) };
         let signed = self.key.sign_approved(&self.validator.chain, &approved).await;
         Ok(approved.reply(outcome, &signed, out))

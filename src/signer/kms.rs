@@ -10,7 +10,12 @@ use std::{
 
 use mainstay_core::{encoding::to_hex, signal::text::excerpt};
 use prometheus_client::metrics::gauge::Gauge;
+use prost::Message;
 use ring::signature::{ED25519, UnparsedPublicKey};
+use tendermint_proto::v0_38::{
+    crypto::{PublicKey, public_key::Sum::Ed25519},
+    types::{Proposal, Vote},
+};
 use tokio::{
     io::BufReader,
     net::{UnixListener, UnixStream},
@@ -24,10 +29,7 @@ use super::{
     frame,
     key::Signature,
     key_store::KeyStore,
-    privval::{
-        Malformed, Proposal, Vote,
-        as_node::{Answer, Question, read_public_key},
-    },
+    privval::{Malformed, as_node::Question},
 };
 
 /// A node before 0.38 waits three seconds for its signer. A `YubiHSM` needs 0.3 s for a vote and its extension.
@@ -102,10 +104,10 @@ impl Kms {
 
     async fn check_key(&self, stream: UnixStream) -> Result<Option<Connection>, String> {
         let mut new = Link { connection: Some(BufReader::new(stream)), ..Link::default() };
-        let check = |content: &[u8]| match read_public_key(content).map_err(describe_malformed)? {
-            key if key == self.public => Ok(()),
-            [] => Err("its key is of another kind than ed25519".into()),
-            key => Err(format!("it has another key than the identity: {:.64}", to_hex(key))),
+        let check = |content: &[u8]| match PublicKey::decode(content).map_err(describe_malformed)?.sum {
+            Some(Ed25519(key)) if key == self.public => Ok(()),
+            Some(Ed25519(key)) => Err(format!("it has another key than the identity: {:.64}", to_hex(&key))),
+            _ => Err("its key is of another kind than ed25519".into()),
         };
         new.ask(&Question::public_key(&self.chain), Instant::now() + ANSWER_WITHIN, check).await?;
         Ok(new.connection)
@@ -113,8 +115,8 @@ impl Kms {
 
     fn read_signatures(&self, chain: &str, approved: &Approved<'_>, content: &[u8]) -> Result<Signatures, String> {
         let (message, extension) = match approved {
-            Approved::Vote(_) => Vote::read(content).map(|vote| (vote.signature, vote.extension_signature)),
-            Approved::Proposal(_) => Proposal::read(content).map(|proposal| (proposal.signature, &[][..])),
+            Approved::Vote(_) => Vote::decode(content).map(|vote| (vote.signature, vote.extension_signature)),
+            Approved::Proposal(_) => Proposal::decode(content).map(|proposal| (proposal.signature, Vec::new())),
         }
         .map_err(describe_malformed)?;
         let verify = |bytes: Vec<u8>, signature: &[u8]| {
@@ -124,8 +126,8 @@ impl Kms {
         // tmkms signs extensions only with `sign_extensions`, and the node knows whether its chain needs them.
         let extension_bytes = approved.write_extension_bytes(chain).filter(|_| !extension.is_empty());
         Ok(Signatures {
-            message: verify(approved.write_sign_bytes(chain), message)?,
-            extension: extension_bytes.map(|bytes| verify(bytes, extension)).transpose()?,
+            message: verify(approved.write_sign_bytes(chain), &message)?,
+            extension: extension_bytes.map(|bytes| verify(bytes, &extension)).transpose()?,
         })
     }
 
@@ -167,14 +169,14 @@ impl Link {
             Ok(Err(broken)) => return Err(broken.to_string()),
             Err(_) => return Err(format!("it has not answered within {ANSWER_WITHIN:?}")),
         }
-        let Answer { content, refusal } = question.read_answer(&message).map_err(describe_malformed)?;
+        let answer = question.read_answer(&message).map_err(describe_malformed)?;
         self.connection = Some(connection);
-        refusal.map_or_else(|| read(content), |why| Err(format!("it has refused: {}", excerpt(why))))
+        read(&answer.map_err(|why| format!("it has refused: {}", excerpt(why.as_bytes())))?)
     }
 }
 
-fn describe_malformed(error: Malformed) -> String {
-    format!("its answer is invalid: {error}")
+fn describe_malformed(error: impl Into<Malformed>) -> String {
+    format!("its answer is invalid: {}", error.into())
 }
 
 impl KeyStore for &Kms {

@@ -1,73 +1,53 @@
 //! PURE. The node's side of the protocol, which the signer speaks to tmkms (0.15.0, `src/rpc.rs`).
 
+use prost::{Message as _, encoding::decode_key};
+use tendermint_proto::v0_38::privval::{
+    Message, PingRequest, PubKeyRequest, SignProposalRequest, SignVoteRequest, message::Sum,
+};
+
 use super::{
+    Malformed,
     message::{Proposal, Vote},
-    wire::{Fields, Malformed, put_bytes, put_delimited, put_message},
+    reply::Answer,
 };
 
 /// A request with its length in front.
 #[derive(Clone, Debug)]
 pub struct Question {
-    number: u64,
+    /// The number of the field that has its answer.
+    answer: u32,
     pub frame: Vec<u8>,
-}
-
-/// The fields of an answer.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Answer<'a> {
-    /// The vote, the proposal or the public key.
-    pub content: &'a [u8],
-    pub refusal: Option<&'a [u8]>,
 }
 
 impl Question {
     pub fn ping() -> Self {
-        Self::new(7, &[])
+        Self::new(Sum::PingRequest(PingRequest {}), 8)
     }
 
     pub fn public_key(chain: &str) -> Self {
-        Self::new(1, &[chain.as_bytes()])
+        Self::new(Sum::PubKeyRequest(PubKeyRequest { chain_id: chain.into() }), 2)
     }
 
     pub fn vote(chain: &str, vote: &Vote<'_>) -> Self {
-        let unsigned = Vote { signature: &[], extension_signature: &[], ..vote.clone() };
-        Self::new(3, &[&unsigned.write(), chain.as_bytes()])
+        let vote = Some(Vote { signature: &[], extension_signature: &[], ..vote.clone() }.to_message());
+        Self::new(Sum::SignVoteRequest(SignVoteRequest { vote, chain_id: chain.into() }), 4)
     }
 
     pub fn proposal(chain: &str, proposal: &Proposal<'_>) -> Self {
-        Self::new(5, &[&Proposal { signature: &[], ..proposal.clone() }.write(), chain.as_bytes()])
+        let proposal = Some(Proposal { signature: &[], ..proposal.clone() }.to_message());
+        Self::new(Sum::SignProposalRequest(SignProposalRequest { proposal, chain_id: chain.into() }), 6)
     }
 
-    fn new(number: u64, fields: &[&[u8]]) -> Self {
-        let (mut body, mut message, mut frame) = (Vec::new(), Vec::new(), Vec::new());
-        (1..).zip(fields).for_each(|(number, field)| put_bytes(&mut body, number, field));
-        put_message(&mut message, number, &body);
-        put_delimited(&mut frame, &message);
-        Self { number, frame }
+    fn new(request: Sum, answer: u32) -> Self {
+        Self { answer, frame: Message { sum: Some(request) }.encode_length_delimited_to_vec() }
     }
 
-    /// Fails for the answer to another kind of request.
-    pub fn read_answer<'a>(&self, message: &'a [u8]) -> Result<Answer<'a>, Malformed> {
-        let body = find_field(message, self.number + 1)?.ok_or(Malformed::Missing(self.number + 1))?;
-        let refusal = find_field(body, 2)?.map(|error| find_field(error, 2)).transpose()?;
-        Ok(Answer {
-            content: find_field(body, 1)?.unwrap_or_default(),
-            refusal: refusal.map(Option::unwrap_or_default),
-        })
-    }
-}
-
-/// Empty for another kind than ed25519.
-pub fn read_public_key(content: &[u8]) -> Result<&[u8], Malformed> {
-    Ok(find_field(content, 1)?.unwrap_or_default())
-}
-
-fn find_field(message: &[u8], number: u64) -> Result<Option<&[u8]>, Malformed> {
-    let mut fields = Fields::of(message);
-    while let Some(field) = fields.read()? {
-        if field.number == number {
-            return field.bytes().map(Some);
+    /// The encoded vote, proposal or public key, or the reason of a refusal. Fails for the answer to another kind of request.
+    pub fn read_answer(&self, mut message: &[u8]) -> Result<Result<Vec<u8>, String>, Malformed> {
+        if decode_key(&mut message)?.0 != self.answer {
+            return Err(Malformed::Field("answer to this request"));
         }
+        let Answer { content, error, .. } = Answer::decode_length_delimited(message)?;
+        Ok(error.map_or(Ok(content.unwrap_or_default()), |error| Err(error.description)))
     }
-    Ok(None)
 }

@@ -3,110 +3,83 @@
 //! As in `types/canonical.go` and `proto/tendermint/types/canonical.proto` of `CometBFT` 0.38. Height and round take eight
 //! bytes each and are omitted if zero; the time is always present; a vote for nil has no block.
 
+use prost::Message;
 use sha2::{Digest, Sha256};
+use tendermint_proto::v0_38::types::{
+    CanonicalBlockId, CanonicalPartSetHeader, CanonicalProposal, CanonicalVote, CanonicalVoteExtension,
+};
 
 use super::{
-    message::{PRECOMMIT, PREVOTE, PROPOSAL, Proposal, Timestamp, Vote},
+    Malformed,
+    message::{BlockId, PRECOMMIT, PREVOTE, PROPOSAL, Proposal, Timestamp, Vote},
     request::{Place, Step},
-    wire::{Fields, Malformed, once, put_bytes, put_delimited, put_int, put_message, put_sfixed64},
 };
 
 /// The sign-bytes of `vote` on the chain `chain`.
 pub fn vote(chain: &str, vote: &Vote<'_>) -> Vec<u8> {
-    let mut out = Vec::new();
-    put_int(&mut out, 1, vote.kind.into());
-    put_sfixed64(&mut out, 2, vote.height);
-    put_sfixed64(&mut out, 3, vote.round.into());
-    if !vote.block.is_nil() {
-        put_message(&mut out, 4, &vote.block.write());
-    }
-    put_message(&mut out, 5, &vote.time.write());
-    put_bytes(&mut out, 6, chain.as_bytes());
-    delimited(&out)
+    let (r#type, height, round) = (vote.kind, vote.height, vote.round.into());
+    let (block_id, timestamp) = (block(vote.block), Some(vote.time.to_message()));
+    CanonicalVote { r#type, height, round, block_id, timestamp, chain_id: chain.into() }
+        .encode_length_delimited_to_vec()
 }
 
 /// The sign-bytes of `proposal` on the chain `chain`.
 pub fn proposal(chain: &str, proposal: &Proposal<'_>) -> Vec<u8> {
-    let mut out = Vec::new();
+    let (height, round, pol_round) = (proposal.height, proposal.round.into(), proposal.pol_round.into());
+    let (block_id, timestamp) = (block(proposal.block), Some(proposal.time.to_message()));
     // Always this type, whatever the proposal's own field says.
-    put_int(&mut out, 1, PROPOSAL.into());
-    put_sfixed64(&mut out, 2, proposal.height);
-    put_sfixed64(&mut out, 3, proposal.round.into());
-    put_int(&mut out, 4, proposal.pol_round.into());
-    if !proposal.block.is_nil() {
-        put_message(&mut out, 5, &proposal.block.write());
-    }
-    put_message(&mut out, 6, &proposal.time.write());
-    put_bytes(&mut out, 7, chain.as_bytes());
-    delimited(&out)
+    CanonicalProposal { r#type: PROPOSAL, height, round, pol_round, block_id, timestamp, chain_id: chain.into() }
+        .encode_length_delimited_to_vec()
 }
 
 /// The sign-bytes of the extension of `vote` on the chain `chain`. An empty extension is signed, too.
 pub fn extension(chain: &str, vote: &Vote<'_>) -> Vec<u8> {
-    let mut out = Vec::new();
-    put_bytes(&mut out, 1, vote.extension);
-    put_sfixed64(&mut out, 2, vote.height);
-    put_sfixed64(&mut out, 3, vote.round.into());
-    put_bytes(&mut out, 4, chain.as_bytes());
-    delimited(&out)
+    let (extension, height, round) = (vote.extension.into(), vote.height, vote.round.into());
+    CanonicalVoteExtension { extension, height, round, chain_id: chain.into() }.encode_length_delimited_to_vec()
 }
 
-fn delimited(message: &[u8]) -> Vec<u8> {
-    let mut out = Vec::with_capacity(message.len() + 4);
-    put_delimited(&mut out, message);
-    out
+fn block(block: BlockId<'_>) -> Option<CanonicalBlockId> {
+    let parts = CanonicalPartSetHeader { total: block.parts.total, hash: block.parts.hash.into() };
+    (!block.is_nil()).then(|| CanonicalBlockId { hash: block.hash.into(), part_set_header: Some(parts) })
 }
 
 /// The content of the sign-bytes of a vote or a proposal, for comparison with later requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Signed<'a> {
+pub struct Signed {
     pub place: Place,
     pub time: Timestamp,
     /// The bytes before and after the time.
-    around: (&'a [u8], &'a [u8]),
+    around: (Vec<u8>, Vec<u8>),
 }
 
-impl<'a> Signed<'a> {
-    /// Reads sign-bytes of a vote or a proposal, as [`vote`] and [`proposal`] write them.
-    pub fn read(sign_bytes: &'a [u8]) -> Result<Self, Malformed> {
-        let mut fields = Fields::of(sign_bytes);
-        let length = fields.varint()?;
-        let message = fields.rest();
-        if message.len() as u64 != length {
-            return Err(Malformed::Truncated);
+impl Signed {
+    /// Reads sign-bytes of a vote or a proposal, only exactly as [`vote`] and [`proposal`] write them.
+    pub fn read(sign_bytes: &[u8]) -> Result<Self, Malformed> {
+        // The time and the chain come last. What is left without them are the bytes before the time.
+        macro_rules! split {
+            ($canonical:ident) => {{
+                let mut of = $canonical::decode_length_delimited(sign_bytes)?;
+                let is_exact = of.encode_length_delimited_to_vec() == sign_bytes;
+                let time = of.timestamp.take().filter(|_| is_exact).ok_or(Malformed::Field("canonical form"))?;
+                let after = $canonical { chain_id: std::mem::take(&mut of.chain_id), ..Default::default() };
+                (of.height, of.round, time, (of.encode_to_vec(), after.encode_to_vec()))
+            }};
         }
-        // The type comes first, and distinguishes votes and proposals.
-        let kind = fields.read()?.filter(|field| field.number == 1).ok_or(Malformed::Missing(1))?;
-        let (step, of_time) = match kind.int32()? {
-            PROPOSAL => (Step::Propose, 6),
-            PREVOTE => (Step::Prevote, 5),
-            PRECOMMIT => (Step::Precommit, 5),
-            _ => return Err(Malformed::Range(1)),
+        // Every such message begins with its type, which is all that this decodes.
+        let (step, (height, round, time, around)) = match i32::decode_length_delimited(sign_bytes)? {
+            PROPOSAL => (Step::Propose, split!(CanonicalProposal)),
+            PREVOTE => (Step::Prevote, split!(CanonicalVote)),
+            PRECOMMIT => (Step::Precommit, split!(CanonicalVote)),
+            _ => return Err(Malformed::Field("type")),
         };
-        let (mut height, mut round, mut time) = (None, None, None);
-        let mut before = fields.rest();
-        while let Some(field) = fields.read()? {
-            match field.number {
-                1 => return Err(Malformed::Repeated(1)),
-                2 => once(&mut height, field, field.sfixed64()?)?,
-                3 => once(&mut round, field, field.sfixed64()?)?,
-                number if number == of_time => {
-                    let around = (&message[..message.len() - before.len()], fields.rest());
-                    once(&mut time, field, (Timestamp::read(field.bytes()?)?, around))?;
-                }
-                _ => {}
-            }
-            before = fields.rest();
-        }
-        let (time, around) = time.ok_or(Malformed::Missing(of_time))?;
-        let height = height.unwrap_or_default().try_into().map_err(|_| Malformed::Range(2))?;
-        let round = round.unwrap_or_default().try_into().map_err(|_| Malformed::Range(3))?;
-        Ok(Self { place: Place { height, round, step }, time, around })
+        let height = height.try_into().map_err(|_| Malformed::Field("height"))?;
+        let round = round.try_into().map_err(|_| Malformed::Field("round"))?;
+        Ok(Self { place: Place { height, round, step }, time: Timestamp::of(Some(time))?, around })
     }
 
     /// A digest of the content without the time: a SHA-256 of the bytes before and after it.
     pub fn content(&self) -> [u8; 32] {
-        let (before, after) = self.around;
+        let (before, after) = &self.around;
         let mut hash = Sha256::new();
         // The length makes the boundary between the two parts unambiguous.
         hash.update(u64::try_from(before.len()).unwrap_or(u64::MAX).to_be_bytes());

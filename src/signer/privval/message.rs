@@ -1,7 +1,9 @@
-//! PURE. Votes and proposals in their wire format, `proto/tendermint/types/types.proto` of `CometBFT` 0.38. They borrow from
-//! the received bytes, because a vote may have an extension of nearly a mebibyte.
+//! PURE. Votes and proposals, as views of the messages of `proto/tendermint/types/types.proto` of `CometBFT` 0.38. They
+//! borrow, because a vote may have an extension of nearly a mebibyte.
 
-use super::wire::{Field, Fields, Malformed, once, put_bytes, put_int, put_message};
+use tendermint_proto::{google::protobuf, v0_38::types};
+
+use super::Malformed;
 
 /// The type of a prevote, `SIGNED_MSG_TYPE_PREVOTE`.
 pub const PREVOTE: i32 = 1;
@@ -65,71 +67,72 @@ pub struct Timestamp {
     nanos: i32,
 }
 
-/// The value of a field.
-trait Wire<'a>: Default {
-    fn get(field: Field<'a>) -> Result<Self, Malformed>;
-    fn put(&self, out: &mut Vec<u8>, number: u64);
-}
+impl<'a> Vote<'a> {
+    pub fn of(vote: &'a types::Vote) -> Result<Self, Malformed> {
+        Ok(Self {
+            kind: vote.r#type,
+            height: vote.height,
+            round: vote.round,
+            block: vote.block_id.as_ref().map_or_default(BlockId::of),
+            time: Timestamp::of(vote.timestamp)?,
+            address: &vote.validator_address,
+            index: vote.validator_index,
+            signature: &vote.signature,
+            extension: &vote.extension,
+            extension_signature: &vote.extension_signature,
+        })
+    }
 
-macro_rules! wire {
-    ($kind:ty, $get:expr, $put:expr) => {
-        impl<'a> Wire<'a> for $kind {
-            fn get(field: Field<'a>) -> Result<Self, Malformed> {
-                $get(field)
-            }
-
-            fn put(&self, out: &mut Vec<u8>, number: u64) {
-                $put(out, number, self);
-            }
+    pub(super) fn to_message(&self) -> types::Vote {
+        types::Vote {
+            r#type: self.kind,
+            height: self.height,
+            round: self.round,
+            block_id: Some(self.block.to_message()),
+            timestamp: Some(self.time.to_message()),
+            validator_address: self.address.into(),
+            validator_index: self.index,
+            signature: self.signature.into(),
+            extension: self.extension.into(),
+            extension_signature: self.extension_signature.into(),
         }
-    };
+    }
 }
 
-/// Reads and writes a message whose fields have these numbers.
-macro_rules! message {
-    ($name:ident: $($number:literal $field:ident),+) => {
-        impl<'a> $name<'a> {
-            pub fn read(bytes: &'a [u8]) -> Result<Self, Malformed> {
-                $(let mut $field = None;)+
-                let mut fields = Fields::of(bytes);
-                while let Some(field) = fields.read()? {
-                    match field.number {
-                        $($number => once(&mut $field, field, Wire::get(field)?)?,)+
-                        _ => {}
-                    }
-                }
-                Ok(Self { $($field: $field.unwrap_or_default()),+ })
-            }
+impl<'a> Proposal<'a> {
+    pub fn of(proposal: &'a types::Proposal) -> Result<Self, Malformed> {
+        let types::Proposal { r#type: kind, height, round, pol_round, timestamp, .. } = *proposal;
+        let (block, time) = (proposal.block_id.as_ref().map_or_default(BlockId::of), Timestamp::of(timestamp)?);
+        Ok(Self { kind, height, round, pol_round, block, time, signature: &proposal.signature })
+    }
 
-            pub(super) fn write(&self) -> Vec<u8> {
-                let Self { $($field),+ } = self;
-                let mut out = Vec::new();
-                $($field.put(&mut out, $number);)+
-                out
-            }
+    pub(super) fn to_message(&self) -> types::Proposal {
+        let Self { kind, height, round, pol_round, block, time, signature } = *self;
+        let (block_id, timestamp) = (Some(block.to_message()), Some(time.to_message()));
+        types::Proposal {
+            r#type: kind,
+            height,
+            round,
+            pol_round,
+            block_id,
+            timestamp,
+            signature: signature.into(),
         }
-
-        wire!($name<'a>, |field: Field<'a>| Self::read(field.bytes()?), |out, number, of: &Self| put_message(out, number, &of.write()));
-    };
+    }
 }
 
-wire!(i32, Field::int32, |out, number, value: &Self| put_int(out, number, (*value).into()));
-wire!(i64, Field::int64, |out, number, value: &Self| put_int(out, number, *value));
-wire!(u32, Field::uint32, |out, number, value: &Self| put_int(out, number, (*value).into()));
-wire!(&'a [u8], Field::bytes, |out, number, value: &Self| put_bytes(out, number, value));
-wire!(Timestamp, |field: Field<'a>| Self::read(field.bytes()?), |out, number, of: &Self| put_message(
-    out,
-    number,
-    &of.write()
-));
+impl<'a> BlockId<'a> {
+    fn of(block: &'a types::BlockId) -> Self {
+        let parts =
+            block.part_set_header.as_ref().map_or_default(|of| PartSetHeader { total: of.total, hash: &of.hash });
+        Self { hash: &block.hash, parts }
+    }
 
-message!(Vote: 1 kind, 2 height, 3 round, 4 block, 5 time, 6 address, 7 index, 8 signature, 9 extension, 10 extension_signature);
-message!(Proposal: 1 kind, 2 height, 3 round, 4 pol_round, 5 block, 6 time, 7 signature);
-// Also valid in sign-bytes: `CanonicalBlockID` has the same fields as `BlockID`.
-message!(BlockId: 1 hash, 2 parts);
-message!(PartSetHeader: 1 total, 2 hash);
+    fn to_message(self) -> types::BlockId {
+        let parts = types::PartSetHeader { total: self.parts.total, hash: self.parts.hash.into() };
+        types::BlockId { hash: self.hash.into(), part_set_header: Some(parts) }
+    }
 
-impl BlockId<'_> {
     /// Whether a vote for this is a vote for nil.
     pub fn is_nil(&self) -> bool {
         *self == Self::default()
@@ -167,24 +170,12 @@ impl Timestamp {
         self.nanos
     }
 
-    pub(super) fn read(bytes: &[u8]) -> Result<Self, Malformed> {
-        let (mut seconds, mut nanos) = (None, None);
-        let mut fields = Fields::of(bytes);
-        while let Some(field) = fields.read()? {
-            match field.number {
-                1 => once(&mut seconds, field, field.int64()?)?,
-                2 => once(&mut nanos, field, field.int32()?)?,
-                _ => {}
-            }
-        }
-        Self::new(seconds.unwrap_or_default(), nanos.unwrap_or_default()).ok_or(Malformed::Range(1))
+    pub(super) fn of(time: Option<protobuf::Timestamp>) -> Result<Self, Malformed> {
+        time.map_or(Some(Self::ABSENT), |time| Self::new(time.seconds, time.nanos)).ok_or(Malformed::Field("time"))
     }
 
-    pub(super) fn write(self) -> Vec<u8> {
-        let mut out = Vec::new();
-        put_int(&mut out, 1, self.seconds);
-        put_int(&mut out, 2, self.nanos.into());
-        out
+    pub(super) const fn to_message(self) -> protobuf::Timestamp {
+        protobuf::Timestamp { seconds: self.seconds, nanos: self.nanos }
     }
 }
 

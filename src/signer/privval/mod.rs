@@ -9,9 +9,21 @@ pub mod canonical;
 pub mod message;
 pub mod reply;
 pub mod request;
-pub mod wire;
 
 pub use message::{BlockId, PartSetHeader, Proposal, Timestamp, Vote};
 pub use reply::Reply;
-pub use request::{Place, Request, Step, Unknown};
-pub use wire::Malformed;
+pub use request::{Decoded, Place, Request, Step, Unknown};
+
+/// Why a message cannot be parsed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Malformed {
+    #[error(transparent)]
+    Protobuf(#[from] prost::DecodeError),
+    #[error("its {0} is missing or out of range")]
+    Field(&'static str),
+    #[error("the message is no request")]
+    NotARequest,
+    /// Of a fork, or of a later version.
+    #[error("unknown request {0}")]
+    UnknownRequest(u32),
+}

@@ -1,11 +1,13 @@
 //! PURE. The signer's answers.
 
 use mainstay_core::signal::text::first_chars;
-
-use super::{
-    message::{Proposal, Vote},
-    wire::{put_bytes, put_delimited, put_message},
+use prost::{Message, encoding};
+use tendermint_proto::v0_38::{
+    crypto::{PublicKey, public_key::Sum::Ed25519},
+    privval::RemoteSignerError,
 };
+
+use super::message::{Proposal, Vote};
 
 /// The longest message that a node accepts (bytes), `maxRemoteSignerMsgSize` of `privval/signer_endpoint.go`. A longer one
 /// halts the node. The answer to a valid vote or proposal (see [`Unfit`](super::request::Unfit)) has a few hundred.
@@ -32,42 +34,44 @@ pub enum Reply<'a> {
     Pong,
 }
 
+/// The form that all answers share. A request does not show the node's version: 0.x reads a public key from the content, and 1.x
+/// from the last two fields. Each skips the rest.
+#[derive(Message)]
+pub(super) struct Answer {
+    /// The vote, the proposal or the public key. Present even if it is empty.
+    #[prost(bytes = "vec", optional, tag = "1")]
+    pub content: Option<Vec<u8>>,
+    #[prost(message, optional, tag = "2")]
+    pub error: Option<RemoteSignerError>,
+    #[prost(bytes = "vec", tag = "3")]
+    key: Vec<u8>,
+    #[prost(string, tag = "4")]
+    key_type: String,
+}
+
 impl Reply<'_> {
     /// Appends the message with its length in front.
     pub fn write(&self, out: &mut Vec<u8>) {
-        let (number, body) = match self {
-            Self::PubKey(key) => {
-                let mut sum = Vec::new();
-                put_bytes(&mut sum, 1, *key);
-                // A request does not show the node's version. 0.x reads field 1 and 1.x fields 3 and 4; each skips the rest.
-                let mut body = answer(&sum, None);
-                put_bytes(&mut body, 3, *key);
-                put_bytes(&mut body, 4, b"ed25519");
-                (2, body)
-            }
-            Self::NoPubKey(why) => (2, answer(&[], Some(why))),
-            Self::Vote(vote) => (4, answer(&Vote { extension: &[], ..vote.clone() }.write(), None)),
-            Self::NoVote(why) => (4, answer(&Vote::default().write(), Some(why))),
-            Self::Proposal(proposal) => (6, answer(&proposal.write(), None)),
-            Self::NoProposal(why) => (6, answer(&Proposal::default().write(), Some(why))),
-            Self::NoBytes(why) => (10, answer(&[], Some(why))),
-            Self::Pong => (8, Vec::new()),
+        let answer = |content| Answer { content: Some(content), ..Answer::default() };
+        let refusal = |content, why| {
+            // CometBFT's own signer always sends this code.
+            let error = RemoteSignerError { code: 0, description: first_chars(why, LONGEST_REASON).into() };
+            Answer { error: Some(error), ..answer(content) }
         };
-        let mut message = Vec::with_capacity(body.len() + 4);
-        put_message(&mut message, number, &body);
-        put_delimited(out, &message);
+        let (number, answer) = match self {
+            Self::PubKey(key) => {
+                let content = PublicKey { sum: Some(Ed25519(key.to_vec())) }.encode_to_vec();
+                (2, Answer { key: key.to_vec(), key_type: "ed25519".into(), ..answer(content) })
+            }
+            Self::NoPubKey(why) => (2, refusal(Vec::new(), why)),
+            Self::Vote(vote) => (4, answer(Vote { extension: &[], ..vote.clone() }.to_message().encode_to_vec())),
+            Self::NoVote(why) => (4, refusal(Vote::default().to_message().encode_to_vec(), why)),
+            Self::Proposal(proposal) => (6, answer(proposal.to_message().encode_to_vec())),
+            Self::NoProposal(why) => (6, refusal(Proposal::default().to_message().encode_to_vec(), why)),
+            Self::NoBytes(why) => (10, refusal(Vec::new(), why)),
+            Self::Pong => (8, Answer::default()),
+        };
+        encoding::encode_varint(encoding::message::encoded_len(number, &answer) as u64, out);
+        encoding::message::encode(number, &answer, out);
     }
-}
-
-/// The body of an answer: its content, present even if empty, and a `RemoteSignerError` for a refusal.
-fn answer(content: &[u8], refusal: Option<&str>) -> Vec<u8> {
-    let mut body = Vec::new();
-    put_message(&mut body, 1, content);
-    if let Some(why) = refusal {
-        let mut error = Vec::new();
-        // Field 1 is an error code. CometBFT's own signer always sends zero, which protobuf omits.
-        put_bytes(&mut error, 2, first_chars(why, LONGEST_REASON).as_bytes());
-        put_message(&mut body, 2, &error);
-    }
-    body
 }

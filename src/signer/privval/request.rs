@@ -1,8 +1,11 @@
 //! PURE. The node's requests, and the validation of votes and proposals.
 
+use prost::{Message as _, encoding::decode_key};
+use tendermint_proto::v0_38::privval::{Message, message::Sum};
+
 use super::{
+    Malformed,
     message::{PRECOMMIT, PREVOTE, PROPOSAL, Proposal, Vote},
-    wire::{Fields, Malformed, once},
 };
 
 /// Size of an address (bytes).
@@ -35,12 +38,13 @@ pub enum Unknown {
     #[error("a vote or proposal of an unknown type")]
     SignedType,
     #[error("request {0}")]
-    Request(u64),
+    Request(u32),
 }
 
 impl Unknown {
     pub fn find(message: &[u8]) -> Option<Self> {
-        let place = match Request::read(message) {
+        let decoded = Decoded::read(message);
+        let place = match decoded.as_ref().map_err(Clone::clone).and_then(Decoded::to_request) {
             Ok(Request::Bytes) => return Some(Self::Bytes),
             Err(Malformed::UnknownRequest(number)) => return Some(Self::Request(number)),
             Ok(Request::Vote { vote, .. }) => vote.place(),
@@ -96,64 +100,37 @@ pub enum Unfit {
     Extension,
 }
 
-impl<'a> Request<'a> {
-    /// Parses a message. Anything but a request is malformed.
-    pub fn read(message: &'a [u8]) -> Result<Self, Malformed> {
-        let mut only = None;
-        let mut fields = Fields::of(message);
-        while let Some(field) = fields.read()? {
-            let request = match field.number {
-                1 => Self::PubKey { chain: read_chain(field.bytes()?)? },
-                3 => {
-                    let (vote, chain) = read_signable(field.bytes()?)?;
-                    Self::Vote { chain, vote: Vote::read(vote)? }
-                }
-                5 => {
-                    let (proposal, chain) = read_signable(field.bytes()?)?;
-                    Self::Proposal { chain, proposal: Proposal::read(proposal)? }
-                }
-                7 => {
-                    field.bytes()?;
-                    Self::Ping
-                }
-                9 => {
-                    field.bytes()?;
-                    Self::Bytes
-                }
-                // The answers to these.
-                2 | 4 | 6 | 8 | 10 => return Err(Malformed::NotARequest),
-                number => return Err(Malformed::UnknownRequest(number)),
-            };
-            once(&mut only, field, request)?;
-        }
-        only.ok_or(Malformed::NotARequest)
-    }
-}
+/// A message of the node. `None` is the request to sign bytes, which 0.38 does not know.
+#[derive(Debug)]
+pub struct Decoded(Option<Sum>);
 
-fn read_chain(bytes: &[u8]) -> Result<&str, Malformed> {
-    let mut chain = None;
-    let mut fields = Fields::of(bytes);
-    while let Some(field) = fields.read()? {
-        if field.number == 1 {
-            once(&mut chain, field, field.text()?)?;
+impl Decoded {
+    pub fn read(message: &[u8]) -> Result<Self, Malformed> {
+        match (Message::decode(message)?.sum, decode_key(&mut &*message)?.0) {
+            (sum, 1..=9) => Ok(Self(sum)),
+            // The answer to request 9.
+            (_, 10) => Err(Malformed::NotARequest),
+            (_, number) => Err(Malformed::UnknownRequest(number)),
         }
     }
-    Ok(chain.unwrap_or_default())
-}
 
-/// `SignVoteRequest` and `SignProposalRequest`: what to sign, and the chain. `skip_extension_signing` of 1.x is only a
-/// permission: the node discards a signature that it does not need.
-fn read_signable(bytes: &[u8]) -> Result<(&[u8], &str), Malformed> {
-    let (mut what, mut chain) = (None, None);
-    let mut fields = Fields::of(bytes);
-    while let Some(field) = fields.read()? {
-        match field.number {
-            1 => once(&mut what, field, field.bytes()?)?,
-            2 => once(&mut chain, field, field.text()?)?,
-            _ => {}
-        }
+    /// `skip_extension_signing` of 1.x is only a permission: the node discards a signature that it does not need.
+    pub fn to_request(&self) -> Result<Request<'_>, Malformed> {
+        Ok(match &self.0 {
+            Some(Sum::PubKeyRequest(of)) => Request::PubKey { chain: &of.chain_id },
+            Some(Sum::SignVoteRequest(of)) => {
+                let vote = Vote::of(of.vote.as_ref().ok_or(Malformed::Field("vote"))?)?;
+                Request::Vote { chain: &of.chain_id, vote }
+            }
+            Some(Sum::SignProposalRequest(of)) => {
+                let proposal = Proposal::of(of.proposal.as_ref().ok_or(Malformed::Field("proposal"))?)?;
+                Request::Proposal { chain: &of.chain_id, proposal }
+            }
+            Some(Sum::PingRequest(_)) => Request::Ping,
+            Some(_) => return Err(Malformed::NotARequest),
+            None => Request::Bytes,
+        })
     }
-    Ok((what.ok_or(Malformed::Missing(1))?, chain.unwrap_or_default()))
 }
 
 impl Vote<'_> {

@@ -296,7 +296,7 @@ proptest! {
                 _ => {}
             }
             let mut frame = Vec::new();
-            mainstay_signer::privval::wire::put_delimited(&mut frame, &message);
+            super::support::fields::put_delimited(&mut frame, &message);
             let _ = signatures.send(&frame, &mut guard);
             if byte & 1 == 0 {
                 signer.read_record(&record).unwrap();

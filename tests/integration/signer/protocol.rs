@@ -5,15 +5,13 @@ use std::time::Duration;
 use mainstay_signer::{
     Counts, Outcome, converse,
     frame::{Broken, LONGEST},
-    privval::{
-        Malformed, Place, Step, Timestamp, reply,
-        wire::{put_bytes, put_delimited, put_int, put_message},
-    },
+    privval::{Place, Step, Timestamp, canonical::Signed, reply},
 };
 use proptest::prelude::*;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio_util::sync::CancellationToken;
 
+use super::support::fields::{put_bytes, put_delimited, put_int, put_message};
 use crate::signer::{
     exchange_messages, messages, privval_signer,
     support::guards::{AlwaysRefuse, AlwaysSign},
@@ -85,9 +83,9 @@ fn truncated_message_is_an_error() {
 
 #[test]
 fn invalid_request_ends_the_connection() {
-    // An empty message, an unknown request, two requests in one, an obsolete field type, a request without its vote, and all
+    // An empty message, an unknown request, an obsolete field type, a request without its vote, and all
     // answers.
-    let mut wrong: Vec<Vec<u8>> = vec![vec![], vec![0x5a, 0], vec![0x3a, 0, 0x3a, 0], vec![0x3b], vec![0x1a, 0]];
+    let mut wrong: Vec<Vec<u8>> = vec![vec![], vec![0x5a, 0], vec![0x3b], vec![0x1a, 0]];
     wrong.extend(exchanges().iter().filter_map(|exchange| Some(messages(&exchange.answer).first()?.to_vec())));
     assert!(wrong.len() > 30);
     for message in wrong {
@@ -99,15 +97,19 @@ fn invalid_request_ends_the_connection() {
 }
 
 #[test]
-fn repeated_field_is_an_error() {
-    // A vote of height 5, and then of height 6.
-    let vote = [0x10, 5, 0x10, 6];
-    let mut body = Vec::new();
+fn guard_is_asked_about_the_last_value_of_a_repeated_field() {
+    let (mut vote, mut body, mut message) = (Vec::new(), Vec::new(), Vec::new());
+    put_int(&mut vote, 1, 1);
+    put_int(&mut vote, 2, 5);
+    put_int(&mut vote, 2, 6);
+    put_bytes(&mut vote, 6, &[7; 20]);
     put_message(&mut body, 1, &vote);
-    let mut message = Vec::new();
+    put_bytes(&mut body, 2, crate::signer::CHAIN.as_bytes());
     put_message(&mut message, 3, &body);
-    let (_, ended, _) = exchange_messages(&with_length(&message), &mut AlwaysSign);
-    assert!(matches!(ended, Err(Broken::Malformed(Malformed::Repeated(2)))), "{ended:?}");
+    let mut guard = AlwaysRefuse::default();
+    exchange_messages(&with_length(&message), &mut guard).1.unwrap();
+    assert_eq!(guard.asked, [Place { height: 6, round: 0, step: Step::Prevote }]);
+    assert_eq!(Signed::read(&guard.sign_bytes[0]).unwrap().place, guard.asked[0]);
 }
 
 #[test]

@@ -11,7 +11,7 @@ use std::{
 
 use mainstay_signer::{
     kms::ANSWER_WITHIN,
-    privval::{Reply, Request, Vote, as_node::Question},
+    privval::{Decoded, Reply, Request, Vote, as_node::Question},
 };
 
 use super::{guards::AlwaysSign, signer_process::Node};
@@ -60,8 +60,8 @@ pub fn start(socket: PathBuf, fault: Fault) -> Arc<Mutex<State>> {
 fn serve(signer: &mut Node, shared: &Weak<Mutex<State>>) -> Option<()> {
     loop {
         let (message, state, mut out) = (signer.answer()?, shared.upgrade()?, Vec::new());
-        let (begun, fault, request) =
-            (Instant::now(), state.lock().unwrap().fault, Request::read(&message).unwrap());
+        let decoded = Decoded::read(&message).unwrap();
+        let (begun, fault, request) = (Instant::now(), state.lock().unwrap().fault, decoded.to_request().unwrap());
         if let Request::Vote { vote, .. } = &request {
             state.lock().unwrap().asked.push((vote.height, vote.block.hash.to_vec()));
         }

@@ -5,6 +5,7 @@ pub mod api_server;
 pub mod client_pod;
 pub mod container;
 pub mod faulty_registry;
+pub mod fields;
 pub mod guards;
 pub mod key_store;
 pub mod node;

@@ -9,11 +9,13 @@ use mainstay_signer::{
         Place, Proposal, Vote, canonical,
         message::{PRECOMMIT, PREVOTE, PROPOSAL},
         reply,
-        wire::{Fields, put_bytes, put_delimited, put_int, put_message},
     },
 };
+use prost::Message as _;
 use ring::signature::{ED25519, UnparsedPublicKey};
+use tendermint_proto::v0_38::privval::{Message, SignedProposalResponse, SignedVoteResponse, message::Sum};
 
+use super::fields::{put_bytes, put_delimited, put_int, put_message};
 use crate::signer::{CHAIN, exchange_messages, key, messages};
 
 /// A request for a signature.
@@ -101,26 +103,17 @@ impl Signatures {
 
     /// Whether an answer is a signature. Panics if it contradicts an earlier one.
     pub fn read(&mut self, message: &[u8]) -> bool {
-        let answer = Fields::of(message).read().unwrap().unwrap();
-        let (mut content, mut refused) = (None, false);
-        if matches!(answer.number, 4 | 6) {
-            let mut body = Fields::of(answer.bytes().unwrap());
-            while let Some(field) = body.read().unwrap() {
-                match field.number {
-                    1 => content = Some(field.bytes().unwrap()),
-                    _ => refused = true,
-                }
+        let (sign_bytes, signature) = match Message::decode(message).unwrap().sum {
+            Some(Sum::SignedVoteResponse(SignedVoteResponse { vote: Some(vote), error: None })) => {
+                (canonical::vote(CHAIN, &Vote::of(&vote).unwrap()), vote.signature)
             }
-        }
-        let Some(content) = content.filter(|_| !refused) else { return false };
-        let (sign_bytes, signature) = if answer.number == 4 {
-            let vote = Vote::read(content).unwrap();
-            (canonical::vote(CHAIN, &vote), vote.signature)
-        } else {
-            let proposal = Proposal::read(content).unwrap();
-            (canonical::proposal(CHAIN, &proposal), proposal.signature)
+            Some(Sum::SignedProposalResponse(SignedProposalResponse {
+                proposal: Some(proposal),
+                error: None,
+            })) => (canonical::proposal(CHAIN, &Proposal::of(&proposal).unwrap()), proposal.signature),
+            _ => return false,
         };
-        UnparsedPublicKey::new(&ED25519, *key().public()).verify(&sign_bytes, signature).unwrap();
+        UnparsedPublicKey::new(&ED25519, *key().public()).verify(&sign_bytes, &signature).unwrap();
         let place = canonical::Signed::read(&sign_bytes).unwrap().place;
         let before = self.0.entry(place).or_insert_with(|| sign_bytes.clone());
         assert_eq!(*before, sign_bytes, "signed twice at {place:?}");
