@@ -82,7 +82,7 @@ lint: ## Checks the format, clippy's pedantic lints, licences, shell scripts and
 	@# What users build has none of the features that tests enable.
 	cargo check --quiet --bin mainstay
 
-generate: ## Writes the CRDs, the pins of released names and the generated pages of docs/.
+generate: ## Writes the CRDs and the generated pages of docs/.
 	@scripts/generate
 
 site: ## Builds the manual as a site with search, into target/site.

@@ -3,7 +3,7 @@
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt::Debug,
-    sync::{Arc, Mutex},
+    sync::Arc,
 };
 
 use futures::join;
@@ -18,6 +18,7 @@ use mainstay_analysis::incidents::History;
 use mainstay_core::signal::text;
 use mainstay_operator::{cluster::STOP_ANNOTATION, dashboard::State};
 use mainstay_resources::{FailoverGroup, Network, NetworkLedger, NodeHealthPolicy, NodeRemediation, SHARD};
+use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
 use super::{

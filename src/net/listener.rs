@@ -12,7 +12,7 @@ use std::{
 };
 
 use axum::serve::Listener;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},
     net::{TcpListener, TcpSocket, TcpStream},
@@ -86,10 +86,10 @@ impl Bounded {
     fn admit(&mut self, stream: TcpStream) -> Connection {
         let activity =
             Arc::new(Activity { heard_at: Mutex::new(Instant::now()), closed: CancellationToken::new() });
-        let mut open = lock(&self.open);
+        let mut open = self.open.lock();
         if open.len() >= MAX_CONNECTIONS
             && let Some(number) =
-                open.iter().min_by_key(|(_, activity)| *lock(&activity.heard_at)).map(|(number, _)| *number)
+                open.iter().min_by_key(|(_, activity)| *activity.heard_at.lock()).map(|(number, _)| *number)
             && let Some(idle) = open.remove(&number)
         {
             idle.closed.cancel();
@@ -109,13 +109,8 @@ impl Bounded {
 
 impl Drop for Connection {
     fn drop(&mut self) {
-        lock(&self.open).remove(&self.number);
+        self.open.lock().remove(&self.number);
     }
-}
-
-/// Plain data, which stays consistent if another thread panics.
-fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
-    of.lock()
 }
 
 impl Listener for Bounded {
@@ -138,7 +133,7 @@ impl AsyncRead for Connection {
         if let Poll::Ready(read) = Pin::new(&mut this.stream).poll_read(cx, buf) {
             let now = Instant::now();
             this.silence.as_mut().reset(now + SILENCE);
-            *lock(&this.activity.heard_at) = now;
+            *this.activity.heard_at.lock() = now;
             return Poll::Ready(read);
         }
         if this.closed.as_mut().poll(cx).is_ready() {

@@ -1,8 +1,7 @@
 //! The signing record in the API server of another cluster.
 
 use std::{
-    fs::{self, File},
-    io::{self, Write},
+    fs, io,
     path::{Path, PathBuf},
     time::Duration,
 };

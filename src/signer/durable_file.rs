@@ -13,11 +13,11 @@ pub fn replace(path: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
 }
 
 /// The draft has a fixed name, so that the next write removes what a crash has left. It may hold a key.
-pub fn replace_with(path: &Path, mode: u32, fill: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
+pub fn replace_with(path: &Path, mode: u32, write: impl FnOnce(&File) -> io::Result<()>) -> io::Result<()> {
     let draft = path.with_added_extension("mainstay-draft");
     drop(fs::remove_file(&draft));
     let file = OpenOptions::new().write(true).create_new(true).mode(mode).open(&draft)?;
-    fill(&file)?;
+    write(&file)?;
     file.sync_all()?;
     fs::rename(&draft, path)?;
     absolute(path)?.parent().map_or(Ok(()), sync_folder)

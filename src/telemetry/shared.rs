@@ -9,7 +9,7 @@ use std::{
 };
 
 use mainstay_core::signal::Mono;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::{
     cometbft::EndpointFacts,
@@ -44,7 +44,7 @@ impl SharedAnswers {
 
     /// The answer, unless there is none or it is the caller's turn to renew it. It is valid for `every` milliseconds.
     pub(crate) fn find_or_claim(&self, question: &Question, every: u64, now: Mono) -> Option<Answered> {
-        let mut answers = lock(&self.answers);
+        let mut answers = self.answers.lock();
         let (last, claimed_until) = answers.iter_mut().find(|(last, _)| last.question == question)?;
         let age = now.since(last.at);
         if age < every || (now < *claimed_until && age < 2 * every) {
@@ -55,16 +55,12 @@ impl SharedAnswers {
     }
 
     pub(crate) fn publish(&self, answered: Answered) {
-        let mut answers = lock(&self.answers);
+        let mut answers = self.answers.lock();
         answers.retain(|(last, _)| last.question != answered.question);
         answers.push((answered, Mono(0)));
     }
 
     pub(crate) fn facts_of(&self, url: &str) -> Arc<Mutex<EndpointFacts>> {
-        Arc::clone(lock(&self.endpoints).entry(url.to_owned()).or_default())
+        Arc::clone(self.endpoints.lock().entry(url.to_owned()).or_default())
     }
-}
-
-pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }

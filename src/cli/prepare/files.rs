@@ -85,7 +85,7 @@ pub(super) fn is_folder(path: &Path) -> bool {
 
 /// `like`: the owner and the mode that it gets.
 pub(super) fn write(path: &Path, bytes: &[u8], like: Option<&Metadata>) -> io::Result<()> {
-    let fill = |mut file: &File| {
+    let write = |mut file: &File| {
         if let Some(model) = like {
             // Only root may, and any other user can read its own file.
             drop(fchown(file, Some(model.uid()), Some(model.gid())));
@@ -93,7 +93,7 @@ pub(super) fn write(path: &Path, bytes: &[u8], like: Option<&Metadata>) -> io::R
         }
         file.write_all(bytes)
     };
-    create_parent(path).and_then(|_| durable_file::replace_with(path, 0o666, fill)).map_err(failed("write", path))
+    create_parent(path).and_then(|_| durable_file::replace_with(path, 0o666, write)).map_err(failed("write", path))
 }
 
 /// It never overwrites.

@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Duration};
 use axum::body::Bytes;
 use http::{Method, Request};
 use mainstay_operator::controller::RunError;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::time::Instant;
 
 use super::{fault::Fault, node::ActiveFault};
@@ -36,10 +36,6 @@ struct Network {
     kill: Option<(u16, Interference)>,
     /// The request at which it was killed, until that is asked for.
     killed_at: Option<String>,
-}
-
-fn lock(network: &Mutex<Network>) -> MutexGuard<'_, Network> {
-    network.lock()
 }
 
 impl Network {
@@ -92,7 +88,7 @@ impl ControlPlane {
             }
         }
         {
-            let network = &mut *lock(&self.network);
+            let network = &mut *self.network.lock();
             (network.to_api_server, network.to_pods) = (to_api_server, to_pods);
         }
         if is_down && self.operators.len() == self.wanted {
@@ -105,7 +101,7 @@ impl ControlPlane {
             let operator = cluster.start_operator(&format!("mainstay-{}", self.started))?;
             let network = Arc::clone(&self.network);
             operator.stop_recording();
-            operator.intercept(move |request| lock(&network).intercept(request));
+            operator.intercept(move |request| network.lock().intercept(request));
             self.operators.push(operator);
             self.started += 1;
         }
@@ -115,7 +111,7 @@ impl ControlPlane {
     /// Kills the operator at this write of a remediation from now on: before it arrives, or `after`.
     pub fn kill_at(&self, write: u16, after: bool) {
         let how = if after { Interference::KillAfter } else { Interference::KillBefore };
-        lock(&self.network).kill = Some((write.saturating_sub(1), how));
+        self.network.lock().kill = Some((write.saturating_sub(1), how));
     }
 
     pub fn operator(&self) -> Option<&Replica> {
@@ -123,11 +119,11 @@ impl ControlPlane {
     }
 
     pub fn take_fatal_request(&self) -> Option<String> {
-        lock(&self.network).killed_at.take()
+        self.network.lock().killed_at.take()
     }
 
     /// Whether the deletion of this pod was Mainstay's. Ask once per deletion.
     pub fn has_removed(&self, pod: &str) -> bool {
-        lock(&self.network).removals.remove(pod).is_some_and(|asked| asked.elapsed() < REMOVAL_TAKES)
+        self.network.lock().removals.remove(pod).is_some_and(|asked| asked.elapsed() < REMOVAL_TAKES)
     }
 }

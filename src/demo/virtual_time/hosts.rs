@@ -15,7 +15,7 @@ use futures::future::BoxFuture;
 use http::{Method, Request, Response, StatusCode, Uri};
 use mainstay_apiserver::{ApiServer, Faults};
 use mainstay_net::{Environment, Servers};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
@@ -79,10 +79,6 @@ pub(super) struct Hosts {
     notices: Mutex<Vec<Notice>>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
-}
-
 impl Hosts {
     pub fn new(api: ApiServer, environment: Environment) -> Self {
         let (machines, others, notices) = (OnceLock::new(), Mutex::default(), Mutex::default());
@@ -94,7 +90,7 @@ impl Hosts {
     }
 
     pub fn serve(&self, host: &str, routes: Router) {
-        lock(&self.others).insert(host.to_owned(), routes);
+        self.others.lock().insert(host.to_owned(), routes);
     }
 
     pub fn elapsed(&self) -> Duration {
@@ -102,20 +98,20 @@ impl Hosts {
     }
 
     pub fn notices_from(&self, first: usize) -> Vec<Notice> {
-        lock(&self.notices).iter().skip(first).cloned().collect()
+        self.notices.lock().iter().skip(first).cloned().collect()
     }
 
     /// The answer of any host but the API server.
     async fn answer(&self, request: Request<Bytes>) -> io::Result<Response<Body>> {
         let host = request.uri().host().unwrap_or_default();
-        let routes = lock(&self.others).get(host).cloned();
+        let routes = self.others.lock().get(host).cloned();
         if let Some(routes) = routes {
             let Ok(answer) = routes.oneshot(request.map(Body::from)).await;
             return Ok(answer);
         }
         if host == SINK_HOST {
             let body = serde_json::from_slice(request.body())?;
-            lock(&self.notices).push(Notice { at: self.elapsed(), body });
+            self.notices.lock().push(Notice { at: self.elapsed(), body });
             return Ok(Response::default());
         }
         let refused = || io::Error::from(io::ErrorKind::ConnectionRefused);
@@ -160,22 +156,22 @@ impl Link {
     }
 
     pub fn intercept(&self, interceptor: Interceptor) {
-        *lock(&self.0.interceptor) = Some(interceptor);
+        *self.0.interceptor.lock() = Some(interceptor);
     }
 
     pub fn api_requests(&self) -> Vec<ApiRequest> {
-        lock(&self.0.api_requests).clone().unwrap_or_default()
+        self.0.api_requests.lock().clone().unwrap_or_default()
     }
 
     pub fn stop_recording(&self) {
-        *lock(&self.0.api_requests) = None;
+        *self.0.api_requests.lock() = None;
     }
 
     async fn send(self, mut request: Request<Bytes>) -> io::Result<Response<Body>> {
         if self.0.killed.is_cancelled() {
             return std::future::pending().await;
         }
-        let interference = lock(&self.0.interceptor).as_mut().and_then(|intercept| intercept(&request));
+        let interference = self.0.interceptor.lock().as_mut().and_then(|intercept| intercept(&request));
         match interference {
             None => return self.deliver(request).await,
             Some(Interference::Refuse) => return Err(io::ErrorKind::ConnectionRefused.into()),
@@ -209,12 +205,12 @@ impl Link {
         }
         sleep(Duration::from_millis(1 + hosts.environment.random() % API_LATENCY)).await;
         let (method, uri, body) = (request.method().clone(), request.uri().clone(), request.body().clone());
-        let index = lock(&self.0.api_requests).as_mut().map(|requests| {
+        let index = self.0.api_requests.lock().as_mut().map(|requests| {
             requests.push(ApiRequest { at: hosts.elapsed(), method, uri, body, status: None });
             requests.len() - 1
         });
         let answer = hosts.api.answer(request.map(Body::from), &self.0.faults).await?;
-        if let Some((requests, index)) = lock(&self.0.api_requests).as_mut().zip(index) {
+        if let Some((requests, index)) = self.0.api_requests.lock().as_mut().zip(index) {
             requests[index].status = Some(answer.status());
         }
         Ok(answer)

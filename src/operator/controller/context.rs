@@ -365,7 +365,6 @@ impl Context {
 
     /// Locks the fleet state.
     pub fn fleet(&self) -> MutexGuard<'_, Fleet> {
-        // Every writer leaves the state consistent, so a panic elsewhere does not invalidate it.
         self.fleet.lock()
     }
 

@@ -141,7 +141,7 @@ impl Operator {
             queues: Queues::new(&stores),
             reports: super::report::Writer::new(&stores),
             stores,
-            fleet: std::sync::Mutex::new(Fleet::within(Memory::of(options.memory)).with_rights(options.granted)),
+            fleet: parking_lot::Mutex::new(Fleet::within(Memory::of(options.memory)).with_rights(options.granted)),
             probes: mainstay_net::Client::through(
                 config.reference_proxy.as_ref(),
                 transport.clone(),
@@ -152,7 +152,7 @@ impl Operator {
             .with_credentials(config.credentials.iter().map(|named| Arc::clone(&named.credential))),
             poll_threads: PollThreads::start(transport).map_err(RunError::PollThreads)?,
             lead,
-            foresight: std::sync::Mutex::default(),
+            foresight: parking_lot::Mutex::default(),
             metrics,
             clock: Arc::clone(&environment.clock),
             environment,

@@ -227,7 +227,6 @@ pub async fn run<K, W, F>(
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Mutex;
 
     use super::*;
     use mainstay_net::SystemClock;

@@ -97,7 +97,6 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
 }
 
 fn left_unready(ctx: &Context) -> MutexGuard<'_, BTreeSet<Key>> {
-    // A panic elsewhere cannot leave the set inconsistent.
     ctx.known.left_unready.lock()
 }
 

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, fmt, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::time::Instant;
 
@@ -65,20 +65,20 @@ pub enum GateState {
 impl Liveness {
     /// Registers an essential task, which must call [`Pulse::beat`] at least once per `bound`.
     pub fn pulse(&self, name: &'static str, bound: Duration) -> Pulse {
-        lock(&self.0).insert(name, Beat { at: Instant::now(), bound });
+        self.0.lock().insert(name, Beat { at: Instant::now(), bound });
         Pulse { name, liveness: self.clone() }
     }
 
     /// The tasks without a heartbeat for longer than their bound.
     pub fn stuck(&self) -> Vec<&'static str> {
-        let beats = lock(&self.0);
+        let beats = self.0.lock();
         beats.iter().filter(|(_, beat)| beat.at.elapsed() > beat.bound).map(|(name, _)| *name).collect()
     }
 }
 
 impl Pulse {
     pub fn beat(&self) {
-        if let Some(beat) = lock(&self.liveness.0).get_mut(self.name) {
+        if let Some(beat) = self.liveness.0.lock().get_mut(self.name) {
             beat.at = Instant::now();
         }
     }
@@ -93,7 +93,7 @@ impl Readiness {
     }
 
     pub fn report(&self) -> ReadinessReport {
-        let gates = lock(&self.0).clone();
+        let gates = self.0.lock().clone();
         ReadinessReport {
             ready: !gates.is_empty() && gates.values().all(|gate| gate.state == GateState::Ready),
             gates,
@@ -112,7 +112,7 @@ impl Gate {
     }
 
     fn set(&self, state: GateState) {
-        let mut gates = lock(&self.readiness.0);
+        let mut gates = self.readiness.0.lock();
         // Repeating a state must not reset `since`.
         if gates.get(self.name).is_none_or(|gate| gate.state != state) {
             gates.insert(self.name, GateReport { state, since: Timestamp::now() });
@@ -131,9 +131,4 @@ impl fmt::Display for ReadinessReport {
         }
         writeln!(f, "{}", if self.ready { "ready" } else { "not ready" })
     }
-}
-
-/// A panic elsewhere leaves these maps consistent, and health must still be reported after one.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock()
 }

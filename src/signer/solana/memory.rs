@@ -2,9 +2,8 @@
 //! identity's key (Agave's `core/src/consensus/tower_storage.rs` and `votor/src/vote_history_storage.rs`).
 
 use std::{
-    fs::{self, File, OpenOptions},
-    io::{self, Read, Write},
-    os::unix::fs::OpenOptionsExt,
+    fs::{self, File},
+    io::{self, Read},
     path::{Path, PathBuf},
 };
 

@@ -1,10 +1,7 @@
 //! The Cosmos REST API (gRPC gateway): the slashing state of a node's key and the planned upgrade. Written after cosmos-sdk
 //! v0.50 (`x/slashing`, `x/auth`).
 
-use std::{
-    collections::VecDeque,
-    sync::{Arc, Mutex},
-};
+use std::{collections::VecDeque, sync::Arc};
 
 use bech32::{Bech32, Hrp};
 use mainstay_core::{
@@ -13,6 +10,7 @@ use mainstay_core::{
 };
 use mainstay_net::Failure;
 use mainstay_resources::Family;
+use parking_lot::Mutex;
 use serde::Deserialize;
 
 use super::{plan::PlanReader, staking::Staking};
@@ -23,7 +21,7 @@ use crate::{
     number::{Decimal, decimal},
     report::{Report, flag},
     schedule::Question,
-    shared::{SharedAnswers, lock},
+    shared::SharedAnswers,
     source::Expected,
 };
 
@@ -171,7 +169,7 @@ impl Rest {
                     // On a chain that has halted all are old, and the newest is right.
                     Ok(Some(made_at)) if !is_last_resort => {
                         let is_before = |(of, last): &(usize, bool)| {
-                            !last || lock(&self.facts[*of]).old_since >= Some(made_at)
+                            !last || self.facts[*of].lock().old_since >= Some(made_at)
                         };
                         order.insert(order.iter().take_while(|of| is_before(of)).count(), (position, true));
                         continue;
@@ -200,17 +198,17 @@ impl Rest {
         position: usize,
         now: Mono,
     ) -> Result<(), AskError> {
-        let EndpointFacts { verified_at, timed_out_at, .. } = *lock(&self.facts[position]);
+        let EndpointFacts { verified_at, timed_out_at, .. } = *self.facts[position].lock();
         if verified_at.is_none() && !is_due(timed_out_at, SILENT_EVERY, now) {
             return Err(AskError::Unusable(Unknown::NoAnswer));
         }
         if is_due(verified_at, PARAMS_EVERY, now) {
             let answer = chain(session).await;
             if matches!(answer, Err(AskError::Failed(Failure::Silent { .. }))) {
-                lock(&self.facts[position]).timed_out_at = Some(now);
+                self.facts[position].lock().timed_out_at = Some(now);
             }
             self.chain.check(&[&self.chain.show(&answer?)])?;
-            lock(&self.facts[position]).verified_at = Some(now);
+            self.facts[position].lock().verified_at = Some(now);
         }
         // `x/upgrade` and `x/slashing` are optional modules: a chain may have either without the other.
         if self.has_own
@@ -237,13 +235,13 @@ impl Rest {
         // A block is large, and most nodes have no key that the chain knows.
         if self.facts.len() > 1
             && (key.signs == Some(true) || now >= self.stranger_until)
-            && is_due(lock(facts).dated_at, AGE_EVERY, now)
+            && is_due(facts.lock().dated_at, AGE_EVERY, now)
         {
             let made_at = read_block_time(session, Family::CometBFT).await;
-            let mut facts = lock(facts);
+            let mut facts = facts.lock();
             (facts.dated_at, facts.old_since) = (Some(now), made_at.filter(|at| wall / 1000 - at > OLD_AFTER));
         }
-        Ok(lock(facts).old_since)
+        Ok(facts.lock().old_since)
     }
 
     async fn ask(
@@ -296,13 +294,13 @@ impl Rest {
     }
 
     async fn params(&self, session: &Session<'_>, position: usize, now: Mono) -> Result<Params, AskError> {
-        let known = lock(&self.facts[position]).params.clone();
+        let known = self.facts[position].lock().params.clone();
         if let Some((params, _)) = known.filter(|(_, at)| now.since(*at) < PARAMS_EVERY) {
             return Ok(params);
         }
         let allowed = slashing(session).await?.allowed();
         let params = Params { prefix: consensus_prefix(session).await?, allowed };
-        lock(&self.facts[position]).params = Some((params.clone(), now));
+        self.facts[position].lock().params = Some((params.clone(), now));
         Ok(params)
     }
 }

@@ -1,6 +1,6 @@
 //! Carries the questions about one chain to one of its nodes at a time.
 
-use std::{sync::Mutex, time::Duration};
+use std::time::Duration;
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
 use mainstay_core::{
@@ -8,6 +8,7 @@ use mainstay_core::{
     signal::{Mono, text::excerpt},
 };
 use mainstay_net::{Client, Clock};
+use parking_lot::Mutex;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -19,7 +20,6 @@ use crate::{
     ask::{AskError, Endpoint},
     cometbft::decode::read_status,
     number::Decimal,
-    shared::lock,
     source::Expected,
 };
 
@@ -86,7 +86,7 @@ impl Reader {
         clock: &dyn Clock,
     ) {
         let now = clock.mono();
-        let next = lock(relayer).find_next(self.chain, now).filter(|_| now >= self.paused_until);
+        let next = relayer.lock().find_next(self.chain, now).filter(|_| now >= self.paused_until);
         let Some((subject, question)) = next else { return };
         let network = find();
         let Some(network) = network.as_ref().filter(|network| !network.urls.is_empty()) else {
@@ -94,9 +94,9 @@ impl Reader {
                 Some(_) => "it has no reference, and no healthy node in this namespace",
                 None => "it is no CometBFT network that allows this namespace",
             };
-            return lock(relayer).note_failure(self.chain, why.into());
+            return relayer.lock().note_failure(self.chain, why.into());
         };
-        let patience = lock(relayer).note_network(self.chain, network);
+        let patience = relayer.lock().note_network(self.chain, network);
         // During a halt all nodes stand, and take turns.
         if self.node.take_if(|node| now.since(node.rose_at) > patience && network.urls.len() > 1).is_some() {
             self.turn += 1;
@@ -107,7 +107,7 @@ impl Reader {
             Some(node) => self.ask(node, &question, network.block_time, clock).await,
             None => self.choose(network, clock).await.map(|node| (node, None)),
         };
-        let (mut relayer, now, wall) = (lock(relayer), clock.mono(), clock.wall());
+        let (mut relayer, now, wall) = (relayer.lock(), clock.mono(), clock.wall());
         match asked {
             Ok((node, answer)) => {
                 relayer.note_answer(self.chain, before.is_some_and(|before| node.height > before), now);

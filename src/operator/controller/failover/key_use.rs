@@ -69,7 +69,6 @@ struct Asked {
 
 impl Reported {
     fn all(&self) -> MutexGuard<'_, BTreeMap<String, Asked>> {
-        // Plain data, which stays consistent if another thread panics.
         self.0.lock()
     }
 }

@@ -52,7 +52,6 @@ impl Controller {
     }
 
     fn all(&self) -> MutexGuard<'_, BTreeMap<Key, Watched>> {
-        // Plain data, which stays consistent if another thread panics.
         self.memory.lock()
     }
 }

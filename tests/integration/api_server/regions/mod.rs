@@ -6,7 +6,7 @@ mod network;
 mod setup;
 mod site;
 
-use std::{env, fs, path::PathBuf};
+use std::{fs, path::PathBuf};
 
 use mainstay_test_support::{
     requests::{JSON, MERGE, condition, create, delete_by_force, get, patch, path_of, send, wait_for_object},
