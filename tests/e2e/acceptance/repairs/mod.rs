@@ -74,11 +74,12 @@ fn container_that_is_killed_for_memory_runs_again_with_more() {
         node["resources"]["limits"] = json!({"memory": "120Mi"});
     });
     fleet.scenario.wait_until_healthy(POLICY, 2);
+    let status = || fleet.pod("full-1")["status"]["containerStatuses"][0].clone();
+    // Minutes later, the kubelet may no longer show it.
+    assert_eq!(status()["lastState"]["terminated"]["reason"], "OOMKilled");
     fleet.scenario.wait_for_success("full-1", "memory");
 
-    let status = fleet.pod("full-1")["status"]["containerStatuses"][0].clone();
-    assert_eq!(status["lastState"]["terminated"]["reason"], "OOMKilled");
-    assert_ne!(status["resources"]["limits"]["memory"], "120Mi");
+    assert_ne!(status()["resources"]["limits"]["memory"], "120Mi");
     fleet.wait_for_new_blocks("full-1");
     fleet.wait_for_condition("AheadOfTemplate", "whose template has 120Mi");
     fleet.finish(&[], 0);
