@@ -9,6 +9,7 @@ const PURE: [&str; 3] = ["mainstay-core", "mainstay-signing", "mainstay-analysis
 /// Libraries that do no I/O. A list of those that do would let every new one pass.
 const WITHOUT_IO: &[&str] = &[
     "base16ct",
+    "base64ct",
     "cronexpr",
     "csv",
     "encoding_rs",
