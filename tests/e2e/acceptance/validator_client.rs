@@ -124,6 +124,18 @@ fn validator_client_whose_beacon_node_dies_attests_through_another() {
     scenario.wait_for_success("second-0", "switchUpstream");
     wait_for_attestation(&second, genesis, &INDICES);
     scenario.wait_until_healthy("client", 1);
-    assert_eq!(scenario.journal("client-0"), Vec::<Value>::new(), "the client is not at fault");
+    // If the node was back before the switch, the client may have connected to it again, and a restart ends that connection.
+    let read =
+        |pod: &str, field: &str| scenario.kubectl(&["get", "pod", pod, "-o", &format!("jsonpath={{{field}}}")]);
+    let back_at =
+        read("first-0", ".status.containerStatuses[0].state.running.startedAt").parse::<jiff::Timestamp>();
+    for step in scenario.journal("client-0") {
+        let only_reconnects =
+            step["spec"]["decision"].as_str().is_some_and(|of| of.contains("keeps its connections to first-0"));
+        let switched_at =
+            scenario.journal("second-0").iter().filter_map(|of| of["status"]["actedAt"].as_i64()).max();
+        let was_back = back_at.as_ref().is_ok_and(|at| Some(at.as_millisecond()) < switched_at);
+        assert!(only_reconnects && was_back, "the client is not at fault: {step}");
+    }
     finish(&scenario, &sink, &[], 0);
 }
