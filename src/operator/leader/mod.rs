@@ -5,6 +5,9 @@
 //! and action acts too late, and only the compare-and-swap on the changed object prevents harm. So [`Leadership::leads`]
 //! is checked right before each action.
 //!
+//! kube-lease-manager 0.13.3 cannot replace this: it compares the holder's clock with its own, writes without a
+//! `resourceVersion`, leads on while the API server is away, and takes a released lease only when it would have expired.
+//!
 //! The role needs `get`, `create` and `update` on leases in its own namespace. A preinstalled Lease with an empty `spec`
 //! spares the first start the probation (see [`Candidate`]).
 
