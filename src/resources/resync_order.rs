@@ -1,5 +1,5 @@
-//! What the operator and the init container `mainstay prepare` say to each other. Both ignore fields
-//! that they do not know.
+//! What the operator and the init container `mainstay prepare` say to each other. Either may be the older one, so both
+//! ignore fields that they do not know.
 
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
@@ -45,6 +45,8 @@ pub struct ResyncOrder {
     pub method: String,
     /// It is not begun after this time (Unix seconds).
     pub expires: i64,
+    /// Only for the init container of 0.2.0, which deletes the old data after this time even if the resync has failed.
+    pub keep_old_seconds: i64,
     pub trusted_block: Option<TrustedBlock>,
     /// The id of the old data that are wanted back. The method does not count then.
     pub put_back: Option<String>,
@@ -63,10 +65,12 @@ pub struct ResyncOrder {
 
 impl ResyncOrder {
     pub fn new(id: String, method: String, expires: i64) -> Self {
+        const CENTURY: i64 = 100 * 365 * 24 * 3_600;
         Self {
             id,
             method,
             expires,
+            keep_old_seconds: CENTURY,
             trusted_block: None,
             put_back: None,
             trial: false,
@@ -76,6 +80,7 @@ impl ResyncOrder {
         }
     }
 
+    /// No policy can name its method, so the init container of 0.2.0 refuses it.
     pub fn to_put_back(id: String, old_data: String, expires: i64) -> Self {
         Self { put_back: Some(old_data), ..Self::new(id, "putBack".into(), expires) }
     }

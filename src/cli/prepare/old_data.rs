@@ -11,7 +11,7 @@ use mainstay_resources::Confirmation;
 
 use super::{
     files,
-    record::{Record, Stage},
+    record::{NEVER, Record, Stage},
 };
 
 /// The names in the folder of an order.
@@ -81,16 +81,16 @@ pub(super) fn sweep(home: &Path, orders: &Path, wanted: Option<&str>, now: i64) 
             Some(given) if !stored.is_archive => Some(given.delete_after),
             _ => stored.delete_after,
         };
-        let overdue = now.saturating_sub(delete_after.unwrap_or(i64::MAX));
+        let overdue = now.saturating_sub(delete_after.unwrap_or(NEVER));
         // Before any write, for which the disk may be too full.
         if overdue >= 0 {
             stored.delete_old_data(home)?;
         }
         if overdue > REMEMBERED_FOR && now.saturating_sub(stored.since.unwrap_or(0)) > REMEMBERED_FOR {
             stored.places(home).try_for_each(|(_, place)| files::remove(&place))?;
-        } else if stored.delete_after != delete_after {
+        } else if (stored.delete_after, stored.keep_until) != (delete_after, NEVER) {
             // It is read again from the ConfigMap, and the next record may make room.
-            if let Err(error) = (Record { delete_after, ..stored }).write(home) {
+            if let Err(error) = (Record { delete_after, keep_until: NEVER, ..stored }).write(home) {
                 super::warn(&error.to_string());
             }
         }

@@ -1,4 +1,6 @@
 //! What is on the volume about one order, in `.mainstay/ID`: how far it is, the old data, and copies of the keys.
+//!
+//! 0.2.0 must be able to read it after a rollback: it can get new fields, and no new stages.
 
 use std::{
     fs::{self, File},
@@ -13,6 +15,7 @@ use super::{files, layout::Layout, links::Links};
 
 pub(super) const FOLDER: &str = ".mainstay";
 const FILE: &str = "record.json";
+pub(super) const NEVER: i64 = i64::MAX;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -22,6 +25,8 @@ pub(super) struct Record {
     /// The folders that are emptied, and what stays in them. The arguments may change while an order is unfinished.
     pub folders: Vec<PathBuf>,
     pub kept: Vec<PathBuf>,
+    /// When 0.2.0 deletes the old data, even after a failure. So it is set to [`NEVER`].
+    pub keep_until: i64,
     pub failure: Option<String>,
     /// Those of the folders that are on another mount, and have a `.mainstay` of their own.
     #[serde(default)]

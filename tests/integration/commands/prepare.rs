@@ -100,7 +100,7 @@ impl Pod {
     }
 
     fn order(&self, fields: &Value) {
-        let mut order = json!({"id": "a-1", "method": "reset", "expires": i32::MAX,
+        let mut order = json!({"id": "a-1", "method": "reset", "expires": i32::MAX, "keepOldSeconds": 3600,
             "trustedBlock": {"height": 900, "hash": "AB12", "servers": ["http://10.0.0.1:26657"]}});
         order.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
         self.write("orders/node-0", &order.to_string());
@@ -284,7 +284,9 @@ fn keys_return_after_a_command_that_empties_the_volume_by_force() {
 
 #[test]
 fn node_starts_as_it_is_without_a_readable_order() {
-    for order in [None, Some("{"), Some(r#"{"id": "../x", "method": "reset", "expires": 9999999999}"#)] {
+    for order in
+        [None, Some("{"), Some(r#"{"id": "../x", "method": "reset", "expires": 9999999999, "keepOldSeconds": 1}"#)]
+    {
         let pod = Pod::with_order("reset");
         fs::remove_dir_all(pod.path("orders")).unwrap();
         if let Some(text) = order {

@@ -301,10 +301,7 @@ fn resync_orders_and_reports_of_every_release_are_read_completely() {
         let orders: Vec<_> = entries.filter(|(pod, _)| !pod.starts_with("confirmed_")).collect();
         assert!(!orders.is_empty(), "{release}");
         for (_, order) in orders {
-            let mut order: Value = serde_json::from_str(order.as_str().expect("an order")).expect("JSON");
-            // Old data go only after a confirmation, whatever this time says.
-            order.as_object_mut().expect("fields").remove("keepOldSeconds");
-            assert_read_completely::<ResyncOrder>(&order.to_string());
+            assert_read_completely::<ResyncOrder>(order.as_str().expect("an order"));
         }
         for case in ["finished", "failed"] {
             assert_read_completely::<ResyncReport>(&text(release, &format!("prepare/{case}/report.json")));

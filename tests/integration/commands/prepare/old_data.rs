@@ -54,6 +54,8 @@ fn those_of_0_2_0_stay_and_return_with_the_settings_among_them() {
     }
     pod.add(&[("data/own.toml", "default = 1")]);
     pod.start();
+    // A container of 0.2.0 may still sweep.
+    assert!(pod.read(record).contains(&format!(r#""keepUntil":{}"#, i64::MAX)));
     pod.order_back("b", "a-1");
     assert_eq!((pod.start(), pod.files("home")), (None, files(&[&KEYS, &old, &DATA[2..]])));
 }
