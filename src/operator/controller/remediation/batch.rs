@@ -1,11 +1,11 @@
 //! Changes the rotation of the pods that share the step of a remediation.
 
-use std::{collections::HashSet, sync::Arc};
+use std::{collections::HashMap, sync::Arc};
 
 use futures::future::join_all;
 use mainstay_core::{
     plan::{DecisionContext, LARGEST_BATCH, Step},
-    pod::PodView,
+    pod::{PodView, Switch},
     signal::Server,
     snapshot::{Live, PolicySnapshot, Stop},
 };
@@ -31,7 +31,7 @@ impl RunningRemediation<'_> {
         }
         let Ok(services) = ctx.list_services(&self.key.namespace).await else { return batch };
         let (mut others, until) = (Others::default(), ctx.clock.mono().plus(WITHIN));
-        let mut checked_owners = HashSet::new();
+        let mut disowning = HashMap::new();
         for target in &round.snapshot().targets {
             let pod = &target.pod;
             if pod.uid == self.order.uid
@@ -52,12 +52,17 @@ impl RunningRemediation<'_> {
             }
             // The pods of a batch may belong to other workloads than the target.
             if let Some(owner) =
-                pod.owner.as_ref().filter(|of| step == Step::Reroute && !checked_owners.contains(&of.uid))
+                pod.owner.as_ref().filter(|_| step == Step::Reroute && pod.switch() == Switch::Label)
             {
-                if cluster::is_owned_by_label(&ctx.clients.actuator, pod).await.unwrap_or(true) {
+                if !disowning.contains_key(&owner.uid) {
+                    disowning.insert(
+                        &owner.uid,
+                        cluster::is_owned_by_label(&ctx.clients.actuator, pod).await.unwrap_or(true),
+                    );
+                }
+                if disowning[&owner.uid] {
                     continue;
                 }
-                checked_owners.insert(&owner.uid);
             }
             batch.push(Arc::clone(pod));
         }
