@@ -63,7 +63,7 @@ pub fn assert_nothing_was_signed_twice(scenario: &Scenario, first_block: u64) {
     assert!((first_block..=HUB.head()).all(|height| chain::evidence(&node, height) == Some(0)));
 }
 
-pub fn count_missed_blocks(key: &str, since: u64) -> usize {
+fn count_missed_blocks(key: &str, since: u64) -> usize {
     let node = HUB.address(0);
     let read_votes = |height| {
         get_json((&node, 26657), &format!("/commit?height={height}"))["result"]["signed_header"]["commit"]

@@ -3,7 +3,6 @@
 
 pub mod cometbft;
 mod lodestar;
-mod tmkms;
 
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, process::Command, time::Duration};
 

@@ -10,7 +10,7 @@ use std::{fs, path::Path, time::Duration};
 
 use mainstay_test_support::cluster::{
     control::{container_pid, wait_at_most},
-    scenario::{PRESET_PATIENCE, get_json},
+    scenario::{PRESET_PATIENCE, Scenario, get_json},
 };
 use serde_json::{Value, json};
 
@@ -34,10 +34,10 @@ struct Testnet {
 impl Testnet {
     /// `change_pod` gets the spec of the template of `single`.
     fn start(name: &str, change_pod: impl Fn(&mut Value)) -> Self {
-        Self::start_with_blocks_of(2, name, change_pod)
+        Self::start_with_blocks_of(2, name, |_, pod| change_pod(pod))
     }
 
-    fn start_with_blocks_of(seconds: u8, name: &str, change_pod: impl Fn(&mut Value)) -> Self {
+    fn start_with_blocks_of(seconds: u8, name: &str, change_pod: impl Fn(&Scenario, &mut Value)) -> Self {
         let (scenario, sink) = start_empty(name);
         let namespace = &scenario.namespace.clone();
         remove_identity(&scenario);
@@ -58,13 +58,13 @@ impl Testnet {
             &file("config.toml"),
             &file("app.toml"),
         ]);
-        provide_volumes(&scenario, &["home", "mainstay-state"]);
+        provide_volumes(&scenario, &["home", "mainstay-state", "mainstay-tmkms"]);
         copy(&former.join("data"), &find_volume(&scenario, "home-single-0"));
         let spare = find_volume(&scenario, "home-single-0").join("lost+found");
         fs::create_dir(&spare).and_then(|()| std::os::unix::fs::chown(spare, Some(65_532), None)).unwrap();
         let mut set =
             serde_yaml::from_str::<Value>(&include_str!("single.yaml").replace("@image", FIRST)).unwrap();
-        change_pod(&mut set["spec"]["template"]["spec"]);
+        change_pod(&scenario, &mut set["spec"]["template"]["spec"]);
         scenario.apply(vec![set]);
         let testnet = Self { fleet: Fleet::of(scenario, sink, 3, 0), key };
         testnet.fleet.change_network(&json!({"blockTime": format!("{seconds}s")}));

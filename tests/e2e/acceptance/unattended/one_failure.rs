@@ -1,11 +1,13 @@
 //! What one failure costs a group as `mainstay protect` prints it, with blocks of three seconds. Three groups on three chains
 //! have each failure at the same time, and their median counts.
 
+mod tmkms;
+
 use std::{thread, time::Duration};
 
 use mainstay_test_support::cluster::{
     control::{component_pid, container_pid, get, kubectl, pid, signal, wait_at_most, wait_for_rollout},
-    scenario::PRESET_PATIENCE,
+    scenario::{PRESET_PATIENCE, Scenario},
 };
 use serde_json::{Value, json};
 
@@ -31,11 +33,10 @@ struct Group {
 
 impl Group {
     /// Returns it with the blocks that its migration has missed.
-    fn migrate(name: &str) -> (Self, usize) {
-        let testnet = Testnet::start_with_blocks_of(3, name, |_| ());
+    fn migrate(testnet: Testnet, before_adoption: impl FnOnce(&Scenario)) -> (Self, usize) {
         testnet.enforce(&json!({"restart": {}, "page": {}}));
         let (scenario, since) = (&testnet.fleet.scenario, testnet.head());
-        migrate(scenario, ["", ""], || ());
+        migrate(scenario, ["", ""], || before_adoption(scenario));
         testnet.wait_for_signatures(5);
         scenario.kubectl(&["delete", "nhp", "single"]);
         let identity = get(&["-n", &scenario.namespace, "failovergroup", "single"])["spec"]["identity"].take();
@@ -124,7 +125,7 @@ impl Trial {
     fn note(&mut self, failure: &'static str, most: usize, mut missed: Vec<usize>) {
         missed.sort_unstable();
         println!("{failure}: {missed:?} missed blocks");
-        self.too_costly.extend((missed[1] > most).then_some(failure));
+        self.too_costly.extend((missed[missed.len() / 2] > most).then_some(failure));
     }
 
     fn measure(&mut self, failure: &'static str, most: usize, cause: impl FnOnce(&[Group])) {
@@ -171,8 +172,9 @@ fn scale_mainstay(replicas: u8) {
 #[ignore = "needs `make acceptance`"]
 fn group_outlasts_any_one_failure() {
     wait_for_second_machine();
+    let start = |name| Group::migrate(Testnet::start_with_blocks_of(3, name, |_, _| ()), |_| ());
     let (groups, missed) =
-        in_parallel(["one-failure-1", "one-failure-2", "one-failure-3"], Group::migrate).into_iter().unzip();
+        in_parallel(["one-failure-1", "one-failure-2", "one-failure-3"], start).into_iter().unzip();
     let mut trial = Trial { groups, too_costly: Vec::new() };
     trial.note("the migration", 10, missed);
 
