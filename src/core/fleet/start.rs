@@ -57,7 +57,8 @@ impl TargetEntry {
     /// may be the one that it has stored.
     fn has_finished_start(&self, policy: &Policy) -> bool {
         if has_head(policy, self) {
-            self.run.has_imported() || self.has_awaited_irregular_block()
+            let was_over = self.answers.is_resumed && self.has_worked_before && !self.answers.saw_start;
+            self.run.has_imported() || was_over || self.has_awaited_irregular_block()
         } else {
             self.has_worked() && self.state.latest_values.last_known(ATTESTATIONS).all(|count| count.micros > 0)
         }

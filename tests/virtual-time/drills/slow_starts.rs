@@ -61,6 +61,16 @@ fn work_in_the_background_does_not_protect_a_node_that_has_stopped() {
 }
 
 #[test]
+fn lines_about_its_blocks_do_not_protect_a_hung_node_from_the_next_process() {
+    let report = super::run(
+        "network: {references: 2}, workloads: [{name: node, role: Validator}], expect: repair, for: 9m,
+         events: [{fault: {slow: {latency: 1ms}}, lasts: 9m, log: 'INF executed block'},
+         {fault: hung, at: 4m, endedBy: [restart]}, {fault: operatorDown, at: 245s, lasts: 5s}]",
+    );
+    assert!(matches!(times_of(&report, "Mainstay restarts")[..], [..=310]), "{report:#?}");
+}
+
+#[test]
 fn lines_about_its_blocks_do_not_protect_a_validator_that_signs_none() {
     let report = super::run(
         "network: {references: 2}, workloads: [{name: node, role: Validator}], expect: repair, for: 9m,
