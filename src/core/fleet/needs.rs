@@ -253,7 +253,7 @@ impl<'a> Partners<'a> {
         self.links.iter().filter(may_be_at_fault).find_map(|link| {
             let mut partners = link.partners_of(target);
             // While several serve, the target may be connected to any of them.
-            let fails = |of: &&Member<'_>| of.target.pod.ready && of.is_failing();
+            let fails = |of: &&Member<'_>| of.target.pod.ready && !of.target.pod.terminating && of.is_failing();
             if let Some(failing) = partners.iter().find(fails).filter(|_| link.matching == Matching::Serving) {
                 partners = vec![*failing];
             }
@@ -267,7 +267,12 @@ impl<'a> Partners<'a> {
                     || partners.is_empty()
                     || !partners.iter().all(|execution| self.lacks_only_blocks(*execution, own))
             };
-            is_blamed.then(|| self.blame(own, link, &partners))?
+            // It needs no time to recover by itself if only a restart brings it to the node that works.
+            let has_to_reconnect =
+                || link.matching == Matching::Serving && self.find_old_connection(target, link).is_some();
+            is_blamed
+                .then(|| self.blame(own, link, &partners))?
+                .filter(|of| of.until.is_none() || link.is_reverse || !has_to_reconnect())
         })
     }
 

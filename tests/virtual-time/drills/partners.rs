@@ -39,6 +39,24 @@ fn relayer_works_through_another_node_within_a_minute() {
     }
 }
 
+#[test]
+fn relayer_follows_at_once_when_its_only_node_is_replaced() {
+    for owner in ["Deployment", "StatefulSet"] {
+        let fleet = with_upstream("")
+            .replace("pods: 2", &format!("pods: 1, owner: {owner}"))
+            .replace(&format!("prefer: [{FIRST}]"), "");
+        let report = run_keeping_the_promises(&format!(
+            "{fleet}, events: [{{fault: hung, endedBy: [restart]}}], expect: repair, for: 6m"
+        ));
+        let ([node], [relayer]) =
+            (&times_of(&report, "nodes-0 works")[..], &times_of(&report, "relayer-0 works")[..])
+        else {
+            panic!("{report:#?}")
+        };
+        assert!(relayer - node <= 40, "{report:#?}");
+    }
+}
+
 /// Among so few votes the stalled node holds the network's head. Each second of a poll's interval is tried, because only a
 /// late switch finds that head old.
 #[test]
