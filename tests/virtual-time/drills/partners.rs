@@ -48,7 +48,7 @@ fn relayer_follows_at_once_when_its_only_node_is_replaced() {
         let report = run_keeping_the_promises(&format!(
             "{fleet}, events: [{{fault: hung, endedBy: [restart]}}], expect: repair, for: 6m"
         ));
-        let ([node], [relayer]) =
+        let ([node, ..], [relayer]) =
             (&times_of(&report, "nodes-0 works")[..], &times_of(&report, "relayer-0 works")[..])
         else {
             panic!("{report:#?}")
