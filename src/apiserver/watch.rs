@@ -1,6 +1,6 @@
 //! PURE. One watch: the version up to which the client has all events, and the next events.
 
-use std::{fmt::Write as _, sync::Arc, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -96,17 +96,17 @@ impl Watch {
     }
 
     fn line(&mut self, lines: &mut String, event: &str, object: &Value, now: Timestamp) {
-        let line = match self.form {
-            Form::Whole => json!({"type": event, "object": object}),
-            Form::Metadata => json!({"type": event, "object": metadata(object)}),
+        let object = match self.form {
+            Form::Whole => object,
+            Form::Metadata => &metadata(object),
             Form::Table => {
                 let (version, head) =
                     (json!({"resourceVersion": object["metadata"]["resourceVersion"]}), !self.has_head);
                 self.has_head = true;
-                json!({"type": event, "object": table(&self.kind, [object].into_iter(), (&version, head), now)})
+                &table(&self.kind, [object].into_iter(), (&version, head), now)
             }
         };
-        let _ = writeln!(lines, "{line}");
+        *lines += &format_event(event, object);
     }
 
     /// Reports the version up to which the client has all events.
@@ -116,11 +116,16 @@ impl Watch {
             metadata["annotations"] = json!({INITIAL_END: "true"});
         }
         let object = json!({"kind": self.kind.name, "apiVersion": self.kind.api_version(), "metadata": metadata});
-        format!("{}\n", json!({"type": "BOOKMARK", "object": object}))
+        format_event("BOOKMARK", &object)
     }
 }
 
 /// The last event of a failed watch.
 pub(super) fn failure(refusal: &Refusal) -> String {
-    format!("{}\n", json!({"type": "ERROR", "object": refusal.body()}))
+    format_event("ERROR", &refusal.body())
+}
+
+/// `type` comes first, as from the real API server: a client can then decode the object without a buffer.
+fn format_event(event: &str, object: &Value) -> String {
+    format!("{{\"type\":\"{event}\",\"object\":{object}}}\n")
 }

@@ -103,7 +103,7 @@ impl Answer {
 
 impl Line {
     pub fn event(kind: &str, object: &Value) -> Self {
-        Self::Text(json!({"type": kind, "object": object}).to_string())
+        Self::Text(format!(r#"{{"type":"{kind}","object":{object}}}"#))
     }
 }
 

@@ -7,10 +7,13 @@ use super::watch::Kind;
 
 impl Kind for PodView {
     type Served = Pod;
-    const IS_OURS: bool = false;
 
-    fn decode(raw: serde_json::Value) -> Result<Self, String> {
-        serde_path_to_error::deserialize(raw).map_err(|error| format!("{}: {}", error.path(), error.inner()))
+    fn decode(json: &str) -> Result<Self, String> {
+        // Tracking the path is slower, so that is done only for the error.
+        serde_json::from_str(json).or_else(|_| {
+            serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(json))
+                .map_err(|error| format!("{}: {}", error.path(), error.inner()))
+        })
     }
 }
 

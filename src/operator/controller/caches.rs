@@ -6,56 +6,35 @@ use super::{
     context::{FailoverStores, Stores},
     operator::named,
 };
-use crate::{
-    cluster::watch::{Counters, Scope, StreamEvent, WatchEnv, watch},
-    server,
-};
-
-pub fn scope(namespaces: &[String]) -> Scope {
-    if namespaces.is_empty() { Scope::All } else { Scope::Namespaces(namespaces.to_vec()) }
-}
+use crate::cluster::watch::{Kind, Store, WatchEnv, watch};
 
 /// Starts the watches: one stream per kind and namespace feeds one shared cache.
-pub fn watch_all(env: &WatchEnv, scope: &Scope, failover: bool, essential: &mut JoinSet<&'static str>) -> Stores {
-    let (networks, feed_networks) = watch(env, &Scope::All);
-    let (policies, feed_policies) = watch(env, scope);
-    let (remediations, feed_remediations) = watch(env, scope);
-    let (pods, feed_pods) = watch(env, scope);
-    essential.spawn(named("watch networks", feed_networks));
-    essential.spawn(named("watch policies", feed_policies));
-    essential.spawn(named("watch remediations", feed_remediations));
-    essential.spawn(named("watch pods", feed_pods));
-    let failover = failover.then(|| {
-        let (groups, feed_groups) = watch(env, scope);
-        let (identities, feed_identities) = watch(env, &Scope::All);
-        let (orders, feed_orders) = watch(env, scope);
-        essential.spawn(named("watch groups", feed_groups));
-        essential.spawn(named("watch identities", feed_identities));
-        essential.spawn(named("watch orders", feed_orders));
-        FailoverStores { groups, identities, orders }
-    });
-    Stores { networks, policies, remediations, pods, failover }
+pub fn watch_all(
+    env: &WatchEnv,
+    namespaces: &[String],
+    failover: bool,
+    tasks: &mut JoinSet<&'static str>,
+) -> Stores {
+    Stores {
+        networks: start(env, "networks", &[], tasks),
+        policies: start(env, "nodehealthpolicies", namespaces, tasks),
+        remediations: start(env, "noderemediations", namespaces, tasks),
+        pods: start(env, "pods", namespaces, tasks),
+        failover: failover.then(|| FailoverStores {
+            groups: start(env, "failovergroups", namespaces, tasks),
+            identities: start(env, "signingidentities", &[], tasks),
+            orders: start(env, "signingorders", namespaces, tasks),
+        }),
+    }
 }
 
-/// Counts restarted watches.
-pub struct CountRestarts(pub server::Metrics);
-
-impl Counters for CountRestarts {
-    fn count(&self, kind: &str, what: StreamEvent) {
-        // Bounds the label values to the kinds that Mainstay watches.
-        let known = [
-            "pods",
-            "networks",
-            "nodehealthpolicies",
-            "noderemediations",
-            "failovergroups",
-            "signingidentities",
-            "signingorders",
-        ];
-        if matches!(what, StreamEvent::Frozen | StreamEvent::Failed | StreamEvent::Listed)
-            && let Some(kind) = known.into_iter().find(|known| *known == kind)
-        {
-            self.0.watch_restarts.get_or_create(&server::WatchKind { kind }).inc();
-        }
-    }
+fn start<K: Kind>(
+    env: &WatchEnv,
+    plural: &'static str,
+    namespaces: &[String],
+    tasks: &mut JoinSet<&'static str>,
+) -> Store<K> {
+    let (store, feed) = watch(env, plural, namespaces);
+    tasks.spawn(named(plural, feed));
+    store
 }

@@ -41,7 +41,7 @@ use crate::{
         clients::Clients,
         event::Events,
         ledger::Stored,
-        watch::{Key, Store, WatchState},
+        watch::{Key, Store},
     },
     config::Config,
     leader::Leadership,
@@ -172,14 +172,13 @@ impl Stores {
 
     /// What the first cache that is not live waits for; `None` when all are live.
     pub fn waiting(&self) -> Option<String> {
-        let states = [self.networks.state(), self.policies.state(), self.remediations.state(), self.pods.state()];
-        let more =
-            self.failover.iter().flat_map(|of| [of.groups.state(), of.identities.state(), of.orders.state()]);
-        states.into_iter().chain(more).find_map(|state| match state {
-            WatchState::Live => None,
-            WatchState::Starting => Some("the first list".to_owned()),
-            WatchState::Waiting(what) => Some(what),
-        })
+        let own =
+            [self.networks.waiting(), self.policies.waiting(), self.remediations.waiting(), self.pods.waiting()];
+        let more = self
+            .failover
+            .iter()
+            .flat_map(|of| [of.groups.waiting(), of.identities.waiting(), of.orders.waiting()]);
+        own.into_iter().chain(more).flatten().next()
     }
 }
 
@@ -371,7 +370,7 @@ impl Context {
     /// The facts about Mainstay itself that guards check.
     pub fn own_facts(&self) -> OwnFacts {
         OwnFacts {
-            cache_age: self.clients.cache_age.age("pods", self.clock.mono()).unwrap_or(u64::MAX),
+            cache_age: self.stores.pods.age(self.clock.mono()).unwrap_or(u64::MAX),
             schema_current: self.known.schema_current.load(Ordering::Relaxed),
             approvals_guarded: self.known.approvals_guarded.load(Ordering::Relaxed),
         }

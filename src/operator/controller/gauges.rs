@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use mainstay_core::{health::HealthState, plan::Step};
 
-use super::context::Context;
+use super::context::{Context, Stores};
 use crate::server;
 
 pub fn register(ctx: &Arc<Context>) {
@@ -30,8 +30,11 @@ pub fn register(ctx: &Arc<Context>) {
             queues.groups.oldest(now),
         ];
         metrics.oldest_reconcile.set(seconds(oldest.into_iter().max().unwrap_or(0)));
-        for kind in ["pods", "networks", "nodehealthpolicies", "noderemediations"] {
-            if let Some(age) = ctx.clients.cache_age.age(kind, now) {
+        let Stores { pods, networks, policies, remediations, .. } = &ctx.stores;
+        let kinds = [pods.kind(), networks.kind(), policies.kind(), remediations.kind()];
+        let ages = [pods.age(now), networks.age(now), policies.age(now), remediations.age(now)];
+        for (kind, age) in kinds.into_iter().zip(ages) {
+            if let Some(age) = age {
                 metrics.cache_age.get_or_create(&server::CacheKind { kind }).set(seconds(age));
             }
         }

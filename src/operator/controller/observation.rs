@@ -179,7 +179,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let now = ctx.clock.mono();
     // Without the API server no pod is replaced, and polls show the rest. Otherwise its outage would be that of every target.
     let is_frozen = ctx.known.alerting.was_leaderless_lately(now);
-    let age = ctx.clients.cache_age.age("pods", now).filter(|_| !is_frozen).unwrap_or(0);
+    let age = ctx.stores.pods.age(now).filter(|_| !is_frozen).unwrap_or(0);
     let seen_at = Mono(now.0.saturating_sub(age));
     let pods = probes.replicas.assign(ctx.stores.pods.list(), ctx.stores.remediations.list());
     // Before any probe starts: a new pod may have the address of one that had a credential.

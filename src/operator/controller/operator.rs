@@ -2,6 +2,7 @@
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
+use futures::future::BoxFuture;
 use mainstay_core::{
     fleet::{Fleet, Memory},
     signal::PeerObservation,
@@ -13,7 +14,7 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
     Options, alerting,
-    caches::{CountRestarts, scope, watch_all},
+    caches::watch_all,
     clocks,
     context::{Context, Queues},
     dashboard, failover, fleet_metrics, gauges,
@@ -129,11 +130,10 @@ impl Operator {
         let metrics = vitals.metrics.clone();
         let env = WatchEnv {
             client: clients.watcher.clone(),
-            cache_age: clients.cache_age.clone(),
             process: environment.clone(),
-            counters: Arc::new(CountRestarts(metrics.clone())),
+            restarts: metrics.watch_restarts.clone(),
         };
-        let stores = watch_all(&env, &scope(&options.namespaces), options.failover, &mut essential);
+        let stores = watch_all(&env, &options.namespaces, options.failover, &mut essential);
         let queries = Queries::new(prometheus(&config, transport, reach, &denied)?);
         let ctx = Arc::new(Context {
             events: Events::new(clients.actuator.clone(), options.identity.clone(), environment.clone()),
@@ -281,51 +281,22 @@ fn start_tasks(
         ),
     ));
 
-    let concurrency = usize::from(ctx.config.concurrency);
     let queues = &ctx.queues;
-    let (policies, remediations, networks) =
-        (Arc::clone(&queues.policies), Arc::clone(&queues.remediations), Arc::clone(&queues.networks));
     // Tracked, because their actions must end before the lease is released.
-    let reconciler = queue::run("policy", policies, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| policy::reconcile(Arc::clone(&ctx), key)
-    });
-    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
-    let reconciler = queue::run("remediation", remediations, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| remediation::reconcile(Arc::clone(&ctx), key)
-    });
-    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
-    let reconciler = queue::run("network", networks, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| network::reconcile(Arc::clone(&ctx), key)
-    });
-    acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
+    let after_sync = |controller| acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), controller));
+    after_sync(control("policy", &queues.policies, ctx, stop, policy::reconcile));
+    after_sync(control("remediation", &queues.remediations, ctx, stop, remediation::reconcile));
+    after_sync(control("network", &queues.networks, ctx, stop, network::reconcile));
     acted.spawn(super::report::write_reports(Arc::clone(ctx), stop.clone()));
-    let gates = Arc::clone(&queues.gates);
-    acted.spawn(queue::run("gate", gates, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| readiness::reconcile(Arc::clone(&ctx), key)
-    }));
-    let inspections = Arc::clone(&queues.inspections);
-    let inspect = queue::run("inspection", inspections, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| super::inspection::reconcile(Arc::clone(&ctx), key)
-    });
+    acted.spawn(control("gate", &queues.gates, ctx, stop, readiness::reconcile));
+    let inspect = control("inspection", &queues.inspections, ctx, stop, super::inspection::reconcile);
     tokio::spawn(stop.clone().run_until_cancelled_owned(inspect));
-    let labels = Arc::clone(&queues.labels);
-    acted.spawn(queue::run("label", labels, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-        let ctx = Arc::clone(ctx);
-        move |key| super::labelling::reconcile(Arc::clone(&ctx), key)
-    }));
-
+    acted.spawn(control("label", &queues.labels, ctx, stop, super::labelling::reconcile));
     if ctx.stores.failover.is_some() {
-        let groups = Arc::clone(&queues.groups);
-        let reconciler = queue::run("failover", groups, Arc::clone(&ctx.clock), concurrency, stop.clone(), {
-            let failover = Arc::clone(failover);
-            move |key| Arc::clone(&failover).reconcile(key)
-        });
-        acted.spawn(run_after_first_sync(Arc::clone(ctx), stop.clone(), reconciler));
+        let groups = Arc::clone(failover);
+        after_sync(control("failover", &queues.groups, ctx, stop, move |_, key| {
+            Arc::clone(&groups).reconcile(key)
+        }));
         essential.spawn(named("failover", Arc::clone(failover).follow(stop.clone())));
     }
 
@@ -336,6 +307,23 @@ fn start_tasks(
         own_health::started(&ctx).await;
         heartbeat(notifier, config, sender, || std::future::ready(own_health::works(&ctx))).await;
     }));
+}
+
+/// Reconciles the keys of a queue until `stop`.
+fn control<K, F>(
+    name: &'static str,
+    keys: &Arc<queue::Queue<K>>,
+    ctx: &Arc<Context>,
+    stop: &CancellationToken,
+    reconcile: impl Fn(Arc<Context>, K) -> F + Send + 'static,
+) -> BoxFuture<'static, ()>
+where
+    K: Ord + Clone + Send + std::fmt::Debug + 'static,
+    F: Future<Output = Option<u64>> + Send + 'static,
+{
+    let (clock, workers, ctx) = (Arc::clone(&ctx.clock), ctx.config.concurrency.into(), Arc::clone(ctx));
+    let work = move |key| reconcile(Arc::clone(&ctx), key);
+    Box::pin(queue::run(name, Arc::clone(keys), clock, workers, stop.clone(), work))
 }
 
 /// A process may lead before it has read the cluster. A reconciler would then take what is not listed yet for missing.

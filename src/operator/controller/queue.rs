@@ -1,6 +1,7 @@
 //! A work queue with one entry per key: duplicates collapse, a key never runs twice at once, the earliest due time counts.
 //!
-//! `kube::runtime`'s controller requires kube's store, whose watch has defects that `cluster::watch` avoids.
+//! The `Controller` of kube-runtime 5.3.0 has no priorities, and does not tell whether keys wait. In a storm both are needed:
+//! a validator's step comes first, and reports, inspections and verifications wait until the steps are taken.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

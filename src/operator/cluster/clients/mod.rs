@@ -1,6 +1,5 @@
-//! The three clients of the API server, its estimated clock, and the age of the caches.
+//! The three clients of the API server, and its estimated clock.
 
-mod cache_age;
 mod connection;
 mod estimate;
 mod retry_after;
@@ -15,7 +14,6 @@ use kube::{Client, Config};
 use mainstay_net::Transport;
 use tower::util::{MapFutureLayer, MapResponseLayer};
 
-pub use cache_age::{CacheAge, Pulse};
 pub use connection::client_builder;
 pub use estimate::RESOLUTION as CLOCK_RESOLUTION;
 pub use server_clock::ServerClock;
@@ -47,8 +45,6 @@ pub struct Clients {
     pub watcher: Client,
     /// The API server's clock.
     pub server: ServerClock,
-    /// The age of the caches.
-    pub cache_age: CacheAge,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -86,7 +82,6 @@ impl Clients {
             actuator: repeat_throttled(client(actuator, transport, &server, clock)?),
             watcher: client(watcher, transport, &server, clock)?,
             server,
-            cache_age: CacheAge::default(),
         })
     }
 }

@@ -1,44 +1,46 @@
 //! The cache of one kind. It notifies subscribers of changed objects.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     mem,
     sync::{Arc, Weak},
 };
 
 use mainstay_core::signal::Mono;
-use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::{Notify, watch};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, SetOnce};
 
-use super::{
-    Invalid, Key, WatchState,
-    guarded::{Guarded, Head},
-    table::Table,
-};
-use crate::cluster::clients::CacheAge;
+use super::{Invalid, Key, Kind, raw::Raw};
 
 /// The cache of one kind. Clones share it.
 pub struct Store<K> {
-    shared: Arc<Shared<K>>,
-}
-
-struct Shared<K> {
-    kind: String,
-    ages: CacheAge,
-    inner: Mutex<Inner<K>>,
-    ready: watch::Sender<bool>,
+    plural: &'static str,
+    inner: Arc<Mutex<Inner<K>>>,
+    ready: Arc<SetOnce<()>>,
 }
 
 struct Inner<K> {
-    table: Table<K>,
-    streams: Vec<StreamStatus>,
+    entries: BTreeMap<Key, Entry<K>>,
+    /// By namespace; `None` for the whole cluster.
+    streams: BTreeMap<Option<String>, Health>,
     subscribers: Vec<Weak<Dirty>>,
 }
 
-struct StreamStatus {
-    namespace: Option<String>,
-    state: WatchState,
-    listed: bool,
+pub(super) struct Entry<K> {
+    uid: String,
+    version: String,
+    object: Result<Arc<K>, Arc<Invalid>>,
+}
+
+/// How well one stream follows the API server.
+#[derive(Default)]
+pub(super) struct Health {
+    /// When the API server last showed that the cache is current; `None` before the first list.
+    pub alive_at: Option<Mono>,
+    /// Whether a watch was accepted after the last failure.
+    pub is_live: bool,
+    /// The last failure: no permission, unknown kind, no answer…
+    pub failure: Option<String>,
 }
 
 /// The objects that changed since the last call, each listed once.
@@ -53,45 +55,43 @@ struct Dirty {
 }
 
 impl<K> Store<K> {
-    pub(super) fn new(kind: String, namespaces: &[Option<String>], ages: CacheAge) -> Self {
-        let streams = namespaces
-            .iter()
-            .map(|namespace| StreamStatus {
-                namespace: namespace.clone(),
-                state: WatchState::Starting,
-                listed: false,
-            })
-            .collect();
-        let inner = Mutex::new(Inner { table: Table::default(), streams, subscribers: Vec::new() });
-        let ready = watch::Sender::new(namespaces.is_empty());
-        Self { shared: Arc::new(Shared { kind, ages, inner, ready }) }
+    pub(super) fn new(plural: &'static str, namespaces: &[String]) -> Self {
+        let scopes = namespaces.iter().cloned().map(Some).chain(namespaces.is_empty().then_some(None));
+        let streams = scopes.map(|namespace| (namespace, Health::default())).collect();
+        let inner = Inner { entries: BTreeMap::new(), streams, subscribers: Vec::new() };
+        Self { plural, inner: Arc::new(Mutex::new(inner)), ready: Arc::default() }
     }
 
     /// The object with that name, if it exists and can be read. The namespace of cluster-scoped kinds is empty.
     pub fn get(&self, namespace: &str, name: &str) -> Option<Arc<K>> {
-        self.shared.inner.lock().table.get(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
-    }
-
-    /// All objects that can be read, by namespace and name.
-    pub fn list(&self) -> Vec<Arc<K>> {
-        self.shared.inner.lock().table.list()
+        self.find(namespace, name)?.ok()
     }
 
     /// The object with that name, if it cannot be read.
     pub fn unreadable(&self, namespace: &str, name: &str) -> Option<Arc<Invalid>> {
-        self.shared.inner.lock().table.unreadable(&Key { namespace: namespace.to_owned(), name: name.to_owned() })
+        self.find(namespace, name)?.err()
+    }
+
+    fn find(&self, namespace: &str, name: &str) -> Option<Result<Arc<K>, Arc<Invalid>>> {
+        let key = Key { namespace: namespace.to_owned(), name: name.to_owned() };
+        Some(self.inner.lock().entries.get(&key)?.object.clone())
+    }
+
+    /// All objects that can be read, by namespace and name.
+    pub fn list(&self) -> Vec<Arc<K>> {
+        self.inner.lock().entries.values().filter_map(|entry| entry.object.as_ref().ok().cloned()).collect()
     }
 
     /// All objects that cannot be read.
     pub fn invalid(&self) -> Vec<Arc<Invalid>> {
-        self.shared.inner.lock().table.invalid()
+        self.inner.lock().entries.values().filter_map(|entry| entry.object.as_ref().err().cloned()).collect()
     }
 
     /// Subscribes to changes. The first result has all existing objects.
     pub fn subscribe(&self) -> Changes {
-        let dirty = Arc::new(Dirty::default());
-        let mut inner = self.shared.inner.lock();
-        dirty.mark(inner.table.keys().cloned());
+        let mut inner = self.inner.lock();
+        let keys = Mutex::new(inner.entries.keys().cloned().collect());
+        let dirty = Arc::new(Dirty { keys, woken: Notify::new() });
         inner.subscribers.retain(|other| other.strong_count() > 0);
         inner.subscribers.push(Arc::downgrade(&dirty));
         Changes { dirty }
@@ -99,104 +99,105 @@ impl<K> Store<K> {
 
     /// Waits until every stream has listed once. Before that, a missing object may exist.
     pub async fn ready(&self) {
-        let mut ready = self.shared.ready.subscribe();
-        // Cannot fail, because `self` owns the sender.
-        let _ = ready.wait_for(|ready| *ready).await;
+        self.ready.wait().await;
     }
 
     /// Whether every stream has listed once.
     pub fn is_ready(&self) -> bool {
-        *self.shared.ready.borrow()
+        self.ready.initialized()
     }
 
-    /// The state of the first waiting stream, else of the first that has not started, else live.
-    pub fn state(&self) -> WatchState {
-        let inner = self.shared.inner.lock();
-        for stream in &inner.streams {
-            if let (WatchState::Waiting(why), Some(namespace)) = (&stream.state, &stream.namespace) {
-                return WatchState::Waiting(format!("{} in {namespace}: {why}", self.kind()));
-            }
-            if let WatchState::Waiting(why) = &stream.state {
-                return WatchState::Waiting(format!("{}: {why}", self.kind()));
-            }
-        }
-        if inner.streams.iter().any(|stream| stream.state == WatchState::Starting) {
-            return WatchState::Starting;
-        }
-        WatchState::Live
+    /// What the cache waits for; `None` while it follows the API server.
+    pub fn waiting(&self) -> Option<String> {
+        let streams = &self.inner.lock().streams;
+        let failure = streams.iter().find_map(|(namespace, health)| {
+            let (why, place) =
+                (health.failure.as_ref()?, namespace.as_ref().map_or_default(|of| format!(" in {of}")));
+            Some(format!("{}{place}: {why}", self.plural))
+        });
+        failure.or_else(|| streams.values().any(|health| !health.is_live).then(|| "the first list".into()))
     }
 
-    /// The age of the oldest stream (milliseconds). `None` if a stream was never alive.
+    /// The age of the oldest stream (milliseconds). `None` before every stream has listed.
     pub fn age(&self, now: Mono) -> Option<u64> {
-        self.shared.ages.age(self.kind(), now)
+        self.inner.lock().streams.values().map(|health| health.alive_at).min()?.map(|at| now.since(at))
     }
 
     /// The plural of the kind.
-    pub fn kind(&self) -> &str {
-        &self.shared.kind
+    pub const fn kind(&self) -> &'static str {
+        self.plural
     }
 
-    /// Stores an added or modified object; returns whether that was a change.
-    pub(super) fn apply(&self, object: Guarded<K>) -> bool {
-        let key = object.head.key.clone();
-        let mut inner = self.shared.inner.lock();
-        let news = inner.table.apply(object);
-        if news {
-            inner.report(&BTreeSet::from([key]));
-        }
-        news
+    pub(super) fn namespaces(&self) -> Vec<Option<String>> {
+        self.inner.lock().streams.keys().cloned().collect()
     }
 
-    /// Applies a deletion; returns whether that was a change.
-    pub(super) fn remove(&self, head: &Head) -> bool {
-        let mut inner = self.shared.inner.lock();
-        let news = inner.table.remove(head);
-        if news {
-            inner.report(&BTreeSet::from([head.key.clone()]));
-        }
-        news
+    pub(super) fn change_health<T>(&self, namespace: Option<&String>, change: impl FnOnce(&mut Health) -> T) -> T {
+        change(self.inner.lock().streams.entry(namespace.cloned()).or_default())
     }
 
-    pub(super) fn share(&self, mut listed: Guarded<K>) -> Guarded<K> {
-        self.shared.inner.lock().table.share(&mut listed);
-        listed
-    }
-
-    /// Stores the complete list of a stream.
-    pub(super) fn replace(&self, stream: usize, list: Vec<Guarded<K>>) {
-        let mut inner = self.shared.inner.lock();
-        let Inner { table, streams, .. } = &mut *inner;
-        let Some(status) = streams.get_mut(stream) else { return };
-        let changed = table.replace(status.namespace.as_deref(), list);
-        status.listed = true;
-        let all = streams.iter().all(|stream| stream.listed);
-        inner.report(&changed);
+    /// An unchanged object shares the cached one, so that a list does not double the memory.
+    pub(super) fn decode(&self, raw: &Raw) -> (Key, Entry<K>)
+    where
+        K: Kind,
+    {
+        let (key, uid, version) = (raw.head.key(), raw.head.uid.clone(), raw.head.resource_version.clone());
+        let inner = self.inner.lock();
+        let known = inner.entries.get(&key).filter(|known| known.is_at(&uid, &version));
+        let known = known.map(|known| known.object.clone());
         drop(inner);
-        if all {
-            self.shared.ready.send_replace(true);
+        let object = known.unwrap_or_else(|| raw.decode());
+        if let Err(invalid) = &object {
+            tracing::warn!(kind = self.plural, %key, why = invalid.why, "an object cannot be read");
         }
+        (key, Entry { uid, version, object })
     }
 
-    /// Sets the state of a stream; returns whether it changed.
-    pub(super) fn set_state(&self, stream: usize, state: WatchState) -> bool {
-        let mut inner = self.shared.inner.lock();
-        let Some(status) = inner.streams.get_mut(stream) else { return false };
-        let news = status.state != state;
-        status.state = state;
-        news
+    /// Stores an object, or its deletion.
+    pub(super) fn apply(&self, key: Key, entry: Option<Entry<K>>) {
+        self.inner.lock().apply(key, entry);
+    }
+
+    /// Stores the complete list of a stream, which was asked for `at`. A list always wins, even with older versions: then
+    /// etcd was restored from a backup, and the cached state no longer exists.
+    pub(super) fn replace(&self, namespace: Option<&String>, list: BTreeMap<Key, Entry<K>>, at: Mono) {
+        let mut inner = self.inner.lock();
+        let is_gone = |key: &&Key| namespace.is_none_or(|own| key.namespace == *own) && !list.contains_key(key);
+        let gone: Vec<_> = inner.entries.keys().filter(is_gone).map(|key| (key.clone(), None)).collect();
+        for (key, entry) in gone.into_iter().chain(list.into_iter().map(|(key, entry)| (key, Some(entry)))) {
+            inner.apply(key, entry);
+        }
+        inner.streams.entry(namespace.cloned()).or_default().alive_at = Some(at);
+        if inner.streams.values().all(|health| health.alive_at.is_some()) {
+            // Fails after the first time.
+            let _ = self.ready.set(());
+        }
     }
 }
 
+// By hand, because the derive would require `K: Clone`.
 impl<K> Clone for Store<K> {
     fn clone(&self) -> Self {
-        Self { shared: Arc::clone(&self.shared) }
+        Self { plural: self.plural, inner: Arc::clone(&self.inner), ready: Arc::clone(&self.ready) }
+    }
+}
+
+impl<K> Entry<K> {
+    fn is_at(&self, uid: &str, version: &str) -> bool {
+        self.uid == uid && self.version == version
     }
 }
 
 impl<K> Inner<K> {
-    fn report(&self, keys: &BTreeSet<Key>) {
+    fn apply(&mut self, key: Key, entry: Option<Entry<K>>) {
+        match (self.entries.get(&key), entry) {
+            (Some(known), Some(entry)) if known.is_at(&entry.uid, &entry.version) => return,
+            (_, Some(entry)) => self.entries.insert(key.clone(), entry),
+            (_, None) => self.entries.remove(&key),
+        };
         for dirty in self.subscribers.iter().filter_map(Weak::upgrade) {
-            dirty.mark(keys.iter().cloned());
+            dirty.keys.lock().insert(key.clone());
+            dirty.woken.notify_one();
         }
     }
 }
@@ -206,25 +207,11 @@ impl Changes {
     pub async fn changed(&mut self) -> Vec<Key> {
         loop {
             let woken = self.dirty.woken.notified();
-            let keys = mem::take(&mut *self.dirty.keys());
+            let keys = mem::take(&mut *self.dirty.keys.lock());
             if !keys.is_empty() {
                 return keys.into_iter().collect();
             }
             woken.await;
         }
-    }
-}
-
-impl Dirty {
-    fn mark(&self, keys: impl Iterator<Item = Key>) {
-        let mut dirty = self.keys();
-        dirty.extend(keys);
-        if !dirty.is_empty() {
-            self.woken.notify_one();
-        }
-    }
-
-    fn keys(&self) -> MutexGuard<'_, BTreeSet<Key>> {
-        self.keys.lock()
     }
 }

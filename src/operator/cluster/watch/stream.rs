@@ -1,36 +1,38 @@
-//! One stream: lists and watches in a loop.
+//! Feeds a cache from kube's `watcher`, and starts a new one, with a new list, after any doubt.
+//!
+//! The watcher of kube-runtime 5.3.0 loses four things that the tests of this folder show. It hides bookmarks and new
+//! connections, so a quiet cache looks stale. It never lists again after a refused or frozen watch, nor regularly. It has no
+//! time limit for a list. And it repeats a watch that ends at once without a pause.
 
-use std::{fmt::Display, time::Duration};
+use std::{collections::BTreeMap, pin::pin, time::Duration};
 
-use futures::{StreamExt, pin_mut};
+use futures::StreamExt;
+use http::Request;
+use http_body_util::BodyExt;
 use kube::{
-    Resource,
-    api::{ListMeta, ListParams, WatchEvent, WatchParams},
-    core::{Request, Status},
+    Api, Client,
+    api::ApiResource,
+    client::Body,
+    core::Status,
+    runtime::watcher::{self, Event, watcher},
 };
-use mainstay_core::signal::Mono;
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep, sleep_until},
+};
+use tracing::{Dispatch, instrument::WithSubscriber};
 
-use super::{
-    Key, Kind, Store, StreamEvent, WatchEnv, WatchState,
-    guarded::{Guarded, Page},
-    kind,
-    table::is_newer,
-};
-use crate::cluster::clients::{CallError, Pulse, deadline};
+use super::{Kind, Store, WatchEnv, raw::Raw};
+use crate::server::WatchKind;
 
 /// How long the API server keeps a watch open (seconds), and so the highest age of an idle cache.
 const WATCH_SECONDS: u32 = 25;
-/// Silence after which a stream counts as dead: the server would have ended it by then.
-const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 5);
-/// The time limit for one page of a list.
-const PAGE_DEADLINE: Duration = Duration::from_secs(30);
-/// Objects per page.
-const PAGE: u32 = 500;
-
-/// After a turn of this length (milliseconds) the count of failures starts again.
-const WELL: u64 = 20_000;
-/// A watch that the server ends sooner (milliseconds) counts as a failure, to prevent a busy loop.
-const SHORT: u64 = 1_000;
+/// Silence after which a list or a watch counts as dead. A second later, the watcher would reconnect without a list.
+const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 4);
+/// The shortest time between two starts of a watch.
+const SHORT: Duration = Duration::from_secs(1);
+/// After a watcher has run for this long, the count of failures starts again.
+const WELL: Duration = Duration::from_secs(20);
 /// The interval for listing again (milliseconds), plus up to half of it at random, even without errors. It limits how long a
 /// lost event can have an effect.
 const LIST_AGAIN: u64 = 600_000;
@@ -41,195 +43,133 @@ const FIRST_PAUSE: u64 = 500;
 const LONGEST_PAUSE: u64 = 30_000;
 
 pub(super) struct Stream<K> {
-    env: WatchEnv,
-    store: Store<K>,
-    index: usize,
-    kind: String,
-    request: Request,
-    pulse: Pulse,
+    pub env: WatchEnv,
+    pub store: Store<K>,
+    pub namespace: Option<String>,
 }
 
-/// A failed turn.
-struct Interruption {
-    why: String,
-    /// The wait that the API server asks for (milliseconds).
-    retry_after: u64,
-    /// The version to continue from; `None` to list again.
-    resume: Option<String>,
+/// The last thing that happened to a watch request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Traffic {
+    Sent,
+    /// It was accepted, or has brought data.
+    Received,
 }
+
+/// Why a watcher was given up, and the wait that the API server asks for (milliseconds).
+struct Interruption(String, u64);
 
 impl<K: Kind> Stream<K> {
-    pub fn new(env: &WatchEnv, store: &Store<K>, index: usize, namespace: Option<&str>) -> Self {
-        let kind = kind::<K>();
-        Self {
-            pulse: env.cache_age.stream(&kind, namespace),
-            request: Request::new(K::Served::url_path(&(), namespace)),
-            env: env.clone(),
-            store: store.clone(),
-            index,
-            kind,
-        }
-    }
-
     pub async fn run(self) {
-        let mut version = None;
         let mut failures = 0;
-        let mut list_at = Mono(0);
         loop {
-            let began = self.env.process.clock.mono();
-            if version.is_none() || began >= list_at {
-                version = None;
-                list_at = began.plus(LIST_AGAIN + self.env.process.random() % (LIST_AGAIN / 2));
-            }
-            let turn = self.turn(version.take()).await;
-            let lasted = self.env.process.clock.mono().since(began);
-            if lasted >= WELL {
+            let began = Instant::now();
+            let outcome = self.follow().await;
+            if began.elapsed() >= WELL {
                 failures = 0;
             }
-            let mut pause = 0;
-            match turn {
-                Ok(seen) => {
-                    version = Some(seen);
-                    if lasted < SHORT {
-                        failures += 1;
-                        pause = pause_after(failures, self.env.process.random());
-                    }
-                }
-                Err(Interruption { why, retry_after, resume }) => {
-                    version = resume;
-                    failures += 1;
-                    pause = pause_after(failures, self.env.process.random()).max(retry_after);
-                    self.count(StreamEvent::Failed);
-                    tracing::debug!(kind = self.kind, why, pause, "a watch failed");
-                    // A broken connection is not reported as long as the watch can continue.
-                    if version.is_none() && self.store.set_state(self.index, WatchState::Waiting(why.clone())) {
-                        tracing::warn!(kind = self.kind, why, "the cache does not follow the API server");
-                    }
-                }
+            let Err(Interruption(why, retry_after)) = outcome else { continue };
+            failures += 1;
+            self.count_restart();
+            let before = self.store.change_health(self.namespace.as_ref(), |health| {
+                health.is_live = false;
+                health.failure.replace(why.clone())
+            });
+            if before.as_ref() != Some(&why) {
+                tracing::warn!(kind = self.store.kind(), why, "the cache does not follow the API server");
             }
-            tokio::time::sleep(Duration::from_millis(pause)).await;
+            sleep(Duration::from_millis(pause_after(failures, self.env.process.random()).max(retry_after))).await;
         }
     }
 
-    /// Lists, unless there is a version to continue from, and watches until the server ends the watch. Returns the version
-    /// to continue from.
-    async fn turn(&self, version: Option<String>) -> Result<String, Interruption> {
-        let from = match version {
-            Some(version) => version,
-            None => self.list().await?,
+    /// Runs one watcher until the next list is due.
+    async fn follow(&self) -> Result<(), Interruption> {
+        let (reporter, mut traffic) = watch::channel(Traffic::Sent);
+        let (client, resource) =
+            (reporting(self.env.client.clone(), reporter), ApiResource::erase::<K::Served>(&()));
+        let api = match &self.namespace {
+            Some(namespace) => Api::<Raw>::namespaced_with(client, namespace, &resource),
+            None => Api::all_with(client, &resource),
         };
-        self.watch(from).await
-    }
-
-    async fn list(&self) -> Result<String, Interruption> {
-        let asked = self.env.process.clock.mono();
-        let mut all = Vec::new();
-        let mut page = self.page(None).await?;
-        let version = loop {
-            let ListMeta { continue_, resource_version, .. } = page.metadata.clone();
-            // On another thread, so that the API server prepares the next page meanwhile.
-            let decoding = self.env.process.spawn_blocking(|| page.decode::<K>());
-            let next = match continue_.filter(|token| !token.is_empty()) {
-                Some(token) => Some(self.page(Some(token)).await?),
-                None => None,
-            };
-            let objects = decoding.await.map_err(Interruption::unreadable)?.map_err(Interruption::unreadable)?;
-            all.extend(objects.into_iter().map(|listed| self.store.share(listed)));
-            match next {
-                Some(next) => page = next,
-                None => break resource_version.unwrap_or_default(),
-            }
-        };
-        if version.is_empty() {
-            return Err(Interruption::again("failed to list: the answer has no resourceVersion".into()));
-        }
-        for object in &all {
-            self.look_at(object);
-        }
-        self.store.replace(self.index, all);
-        self.count(StreamEvent::Listed);
-        // The list shows a state from after the request, so the request's time is a safe age.
-        self.pulse.beat(asked);
-        Ok(version)
-    }
-
-    async fn page(&self, continue_token: Option<String>) -> Result<Page, Interruption> {
-        let params = ListParams { continue_token, ..ListParams::default().limit(PAGE) };
-        let request = self.request.list(&params).map_err(|error| Interruption::again(error.to_string()))?;
-        // Not `Client::request`, which would log a whole list if it cannot parse it.
-        let text = deadline(PAGE_DEADLINE, self.env.client.request_text(request)).await;
-        Page::new(text.map_err(|error| Interruption::of("list", &error))?).map_err(Interruption::unreadable)
-    }
-
-    async fn watch(&self, from: String) -> Result<String, Interruption> {
-        let params = WatchParams::default().timeout(WATCH_SECONDS);
-        let request =
-            self.request.watch(&params, &from).map_err(|error| Interruption::again(error.to_string()))?;
-        // If the start is refused, the next turn lists again: 410 and 504 "too large resource version" would otherwise
-        // repeat for ever.
-        let events = deadline(SILENCE, self.env.client.request_events::<Guarded<K>>(request)).await;
-        let events = events.map_err(|error| Interruption::of("watch", &error))?;
-        self.count(StreamEvent::Started);
-        self.alive();
-        pin_mut!(events);
-        let mut seen = from;
+        let mut events = pin!(watcher(api, watcher::Config::default().timeout(WATCH_SECONDS)));
+        let list_at =
+            Instant::now() + Duration::from_millis(LIST_AGAIN + self.env.process.random() % (LIST_AGAIN / 2));
+        let (asked, mut listed, mut next_start) = (self.env.process.clock.mono(), BTreeMap::new(), Instant::now());
         loop {
-            let Ok(event) = tokio::time::timeout(SILENCE, events.next()).await else {
-                self.count(StreamEvent::Frozen);
-                return Err(Interruption::again(format!("no data for {} s", SILENCE.as_secs())));
+            let event = tokio::select! {
+                biased;
+                Ok(()) = traffic.changed() => {
+                    if *traffic.borrow() == Traffic::Received {
+                        self.note_life();
+                    } else {
+                        sleep_until(next_start).await;
+                        next_start = Instant::now() + SHORT;
+                    }
+                    continue;
+                }
+                () = sleep_until(list_at) => return Ok(()),
+                // kube would log a whole list that it cannot parse, and pods may have secrets in their variables.
+                Some(event) = events.next().with_subscriber(Dispatch::none()) => event,
+                () = sleep(SILENCE) => return Err(Interruption(format!("no data for {} s", SILENCE.as_secs()), 0)),
             };
             match event {
-                None => return Ok(seen),
-                Some(Ok(WatchEvent::Error(status))) => return Err(Interruption::of_status("watch", &status)),
-                Some(Ok(event)) => {
-                    self.alive();
-                    let version = self.take(event);
-                    if !version.is_empty() && is_newer(&version, &seen) {
-                        seen = version;
-                    }
+                Ok(Event::Init) => {}
+                Ok(Event::InitApply(raw)) => listed.extend([self.store.decode(&raw)]),
+                Ok(Event::InitDone) => {
+                    // The list shows a state from after the request, so the request's time is a safe age.
+                    self.store.replace(self.namespace.as_ref(), std::mem::take(&mut listed), asked);
+                    self.count_restart();
                 }
-                // The connection broke, but the version is still valid.
-                Some(Err(error @ kube::Error::ReadEvents(_))) => {
-                    return Err(Interruption { resume: Some(seen), ..Interruption::again(error.to_string()) });
+                Ok(Event::Apply(raw)) => {
+                    let (key, entry) = self.store.decode(&raw);
+                    self.store.apply(key, Some(entry));
                 }
-                Some(Err(error)) => return Err(Interruption::of("watch", &error.into())),
+                Ok(Event::Delete(raw)) => self.store.apply(raw.head.key(), None),
+                // The connection broke, and the watcher continues from its version.
+                Err(watcher::Error::WatchFailed(kube::Error::ReadEvents(_))) => self.count_restart(),
+                Err(error) => return Err(error.into()),
             }
         }
     }
 
-    /// Applies an event and returns its version.
-    fn take(&self, event: WatchEvent<Guarded<K>>) -> String {
-        let (version, news) = match event {
-            WatchEvent::Added(object) | WatchEvent::Modified(object) => {
-                self.look_at(&object);
-                (object.head.version.clone(), self.store.apply(object))
+    fn note_life(&self) {
+        let was_live = self.store.change_health(self.namespace.as_ref(), |health| {
+            (health.alive_at, health.failure) = (Some(self.env.process.clock.mono()), None);
+            std::mem::replace(&mut health.is_live, true)
+        });
+        if !was_live {
+            tracing::info!(kind = self.store.kind(), "the cache follows the API server");
+        }
+    }
+
+    fn count_restart(&self) {
+        self.env.restarts.get_or_create(&WatchKind { kind: self.store.kind() }).inc();
+    }
+}
+
+/// The same client, which reports the traffic of its watch requests.
+fn reporting(client: Client, traffic: watch::Sender<Traffic>) -> Client {
+    let send = move |request: Request<Body>| {
+        let is_watch = request.uri().query().is_some_and(|query| query.contains("watch=true"));
+        let (client, traffic) = (client.clone(), traffic.clone());
+        let report = move |what, counts: bool| {
+            if is_watch && counts {
+                traffic.send_replace(what);
             }
-            WatchEvent::Deleted(object) => (object.head.version.clone(), self.store.remove(&object.head)),
-            WatchEvent::Bookmark(bookmark) => return bookmark.metadata.resource_version,
-            WatchEvent::Error(_) => return String::new(),
         };
-        self.count(if news { StreamEvent::Applied } else { StreamEvent::Stale });
-        version
-    }
-
-    fn look_at(&self, object: &Guarded<K>) {
-        if let Err(invalid) = &object.object {
-            let (key, why): (&Key, _) = (&invalid.key, invalid.why.as_str());
-            tracing::warn!(kind = self.kind, %key, why, "an object cannot be read");
-            self.count(StreamEvent::Invalid);
+        async move {
+            report(Traffic::Sent, true);
+            let response = client.send(request).await?;
+            let is_accepted = response.status().is_success();
+            report(Traffic::Received, is_accepted);
+            let report_frame = move |frame| {
+                report(Traffic::Received, is_accepted);
+                frame
+            };
+            Ok::<_, kube::Error>(response.map(|body| body.map_frame(report_frame)))
         }
-    }
-
-    fn alive(&self) {
-        self.pulse.beat(self.env.process.clock.mono());
-        if self.store.set_state(self.index, WatchState::Live) {
-            tracing::info!(kind = self.kind, "the cache follows the API server");
-        }
-    }
-
-    fn count(&self, what: StreamEvent) {
-        self.env.counters.count(&self.kind, what);
-    }
+    };
+    Client::new(tower::service_fn(send), "")
 }
 
 /// Exponential backoff with jitter, so that replicas and streams that failed together do not retry together:
@@ -240,31 +180,24 @@ fn pause_after(failures: u32, chance: u64) -> u64 {
     full / 2 + chance % (full / 2 + 1)
 }
 
-impl Interruption {
-    fn again(why: String) -> Self {
-        Self { why, retry_after: 0, resume: None }
-    }
-
-    fn unreadable(error: impl Display) -> Self {
-        Self::again(format!("failed to read a list: {error}"))
-    }
-
-    fn of(what: &str, error: &CallError) -> Self {
-        match error {
-            CallError::Kube(kube::Error::Api(status)) => Self::of_status(what, status),
-            CallError::Kube(_) | CallError::Deadline(_) => Self::again(format!("failed to {what}: {error}")),
-        }
-    }
-
-    fn of_status(what: &str, status: &Status) -> Self {
-        let hint = match status.code {
+impl From<watcher::Error> for Interruption {
+    fn from(error: watcher::Error) -> Self {
+        use watcher::Error::{InitialListFailed, NoResourceVersion, WatchError, WatchFailed, WatchStartFailed};
+        let (what, error) = match error {
+            InitialListFailed(error) => ("list", error),
+            WatchStartFailed(error) | WatchFailed(error) => ("watch", error),
+            WatchError(status) => ("watch", kube::Error::Api(status)),
+            NoResourceVersion => return Self(error.to_string(), 0),
+        };
+        let kube::Error::Api(status) = error else { return Self(format!("failed to {what}: {error}"), 0) };
+        let Status { code, message, details, .. } = *status;
+        let hint = match code {
             403 => " (the operator lacks the permission)",
             404 => " (is the CRD installed?)",
             _ => "",
         };
-        let why = format!("failed to {what}: {} {}{hint}", status.code, status.message);
-        let retry_after = status.details.as_ref().map_or(0, |details| u64::from(details.retry_after_seconds));
-        Self { retry_after: retry_after.saturating_mul(1_000).min(LONGEST_RETRY_AFTER), ..Self::again(why) }
+        let retry_after = details.map_or(0, |details| u64::from(details.retry_after_seconds) * 1_000);
+        Self(format!("failed to {what}: {code} {message}{hint}"), retry_after.min(LONGEST_RETRY_AFTER))
     }
 }
 

@@ -1,4 +1,4 @@
-use std::{collections::BTreeMap, sync::Mutex, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 use mainstay_core::signal::Mono;
 use mainstay_core::signal::Wall;
@@ -10,16 +10,6 @@ use super::*;
 use crate::cluster::fake::{Answer, Fake, Line};
 
 const PATH: &str = "/apis/mainstay.dev/v1alpha1/networks";
-
-#[derive(Default)]
-struct Counts(Mutex<BTreeMap<StreamEvent, u32>>);
-
-impl Counters for Counts {
-    fn count(&self, kind: &str, what: StreamEvent) {
-        assert_eq!(kind, "networks");
-        *self.0.lock().unwrap().entry(what).or_default() += 1;
-    }
-}
 
 /// Begins at 0, and follows paused time.
 struct TestClock(tokio::time::Instant);
@@ -38,7 +28,7 @@ impl Clock for TestClock {
 struct Rig {
     store: Store<Network>,
     fake: Arc<Fake>,
-    counts: Arc<Counts>,
+    restarts: Family<WatchKind, Counter>,
     clock: Arc<TestClock>,
     task: tokio::task::JoinHandle<()>,
 }
@@ -47,15 +37,10 @@ impl Rig {
     fn new(answers: impl IntoIterator<Item = Answer>) -> Self {
         let (client, fake) = Fake::answering(answers);
         let clock = Arc::new(TestClock(tokio::time::Instant::now()));
-        let counts = Arc::new(Counts::default());
-        let env = WatchEnv {
-            client,
-            cache_age: CacheAge::default(),
-            process: Environment::new(clock.clone(), Transport::Sockets, 1),
-            counters: Arc::clone(&counts) as _,
-        };
-        let (store, run) = watch::<Network>(&env, &Scope::All);
-        Self { store, fake, counts, clock, task: tokio::spawn(run) }
+        let process = Environment::new(clock.clone(), Transport::Sockets, 1);
+        let env = WatchEnv { client, process, restarts: Family::default() };
+        let (store, run) = watch::<Network>(&env, "networks", &[]);
+        Self { store, fake, restarts: env.restarts, clock, task: tokio::spawn(run) }
     }
 
     async fn after(&self, seconds: u64) {
@@ -77,8 +62,9 @@ impl Rig {
         self.fake.requests().iter().map(|request| asked(request.query())).collect()
     }
 
-    fn count(&self, what: StreamEvent) -> u32 {
-        self.counts.0.lock().unwrap().get(&what).copied().unwrap_or(0)
+    /// Lists and failures.
+    fn restarts(&self) -> u64 {
+        self.restarts.get_or_create(&WatchKind { kind: "networks" }).get()
     }
 
     fn age(&self) -> Option<u64> {
@@ -155,18 +141,21 @@ async fn watch_starts_after_a_paged_list() {
         Line::Pause(25_000),
     ]);
     let rig = Rig::new([Answer::json(200, page), list(10, &[network("b", 2)]), events, idle()]);
-    assert_eq!((rig.store.is_ready(), rig.store.state(), rig.age()), (false, WatchState::Starting, None));
+    assert_eq!(
+        (rig.store.is_ready(), rig.store.waiting(), rig.age()),
+        (false, Some("the first list".into()), None)
+    );
     rig.store.ready().await;
     rig.after(1).await;
     assert_eq!(rig.known(), ["a@12", "c@11"]);
-    assert_eq!(rig.store.state(), WatchState::Live);
+    assert_eq!(rig.store.waiting(), None);
     let requests = rig.fake.requests();
     assert_eq!(requests[0].uri.path(), PATH);
     assert_eq!((requests[0].query(), requests[1].query()), ("limit=500", "limit=500&continue=more"));
     assert_eq!(requests[2].query(), "watch=true&timeoutSeconds=25&allowWatchBookmarks=true&resourceVersion=10");
     rig.after(30).await;
     assert_eq!(rig.asked(), ["LIST", "LIST", "WATCH 10", "WATCH 20"], "it continues from the bookmark");
-    assert_eq!((rig.count(StreamEvent::Listed), rig.count(StreamEvent::Failed)), (1, 0));
+    assert_eq!(rig.restarts(), 1);
 }
 
 #[tokio::test(start_paused = true)]
@@ -193,13 +182,22 @@ async fn subscribers_get_every_change_once() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn older_version_is_ignored() {
-    let events = vec![Line::event("MODIFIED", &network("a", 15)), Line::event("MODIFIED", &network("a", 12))];
-    let rig = Rig::new([list(10, &[network("a", 1)]), Answer::Watch(events), idle()]);
-    rig.after(5).await;
-    assert_eq!(rig.known(), ["a@15"]);
-    assert_eq!(rig.count(StreamEvent::Stale), 1);
-    assert_eq!(rig.asked().last().unwrap(), "WATCH 15");
+async fn new_list_reports_only_what_has_changed() {
+    let first = list(10, &[network("a", 1), network("b", 1), network("c", 1)]);
+    let watch = Answer::Watch(vec![Line::Pause(5_000), expired()]);
+    let rig = Rig::new([first, watch, list(50, &[network("a", 1), network("b", 40)]), idle()]);
+    let mut changes = rig.store.subscribe();
+    assert_eq!(changes.changed().await.len(), 3);
+    let unchanged = rig.store.get("", "a").unwrap();
+    assert_eq!(changes.changed().await.iter().map(|key| key.name.as_str()).collect::<Vec<_>>(), ["b", "c"]);
+    assert!(Arc::ptr_eq(&unchanged, &rig.store.get("", "a").unwrap()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn watches_that_end_at_once_do_not_cause_a_busy_loop() {
+    let rig = Rig::new([list(10, &[])].into_iter().chain(std::iter::repeat_n(Answer::Watch(Vec::new()), 1_000)));
+    rig.after(60).await;
+    assert!((30..=63).contains(&rig.asked().len()), "{} requests in a minute", rig.asked().len());
 }
 
 #[tokio::test(start_paused = true)]
@@ -213,7 +211,7 @@ async fn unreadable_object_does_not_affect_others() {
     let invalid: Vec<_> = rig.store.invalid().iter().map(|invalid| invalid.key.to_string()).collect();
     assert_eq!(invalid, ["a", "c"]);
     assert!(rig.store.invalid()[0].why.contains("soon"), "{}", rig.store.invalid()[0].why);
-    assert_eq!((rig.store.state(), rig.count(StreamEvent::Invalid)), (WatchState::Live, 2));
+    assert_eq!(rig.store.waiting(), None);
 }
 
 #[tokio::test(start_paused = true)]
@@ -250,7 +248,7 @@ async fn refused_watch_leads_to_a_new_list() {
             Answer::Watch(vec![Line::Pause(25_000)]),
         ]);
         rig.after(2).await;
-        assert_eq!((rig.known(), rig.store.state()), (vec!["a@40".to_owned()], WatchState::Live));
+        assert_eq!((rig.known(), rig.store.waiting()), (vec!["a@40".to_owned()], None));
         assert_eq!(rig.asked(), ["LIST", "WATCH 10", "LIST", "WATCH 50"]);
     }
 }
@@ -259,10 +257,10 @@ async fn refused_watch_leads_to_a_new_list() {
 async fn frozen_stream_is_closed_and_restarted() {
     let frozen = Answer::Watch(vec![Line::event("MODIFIED", &network("a", 11)), Line::Freeze]);
     let rig = Rig::new([list(10, &[network("a", 1)]), frozen, list(50, &[network("a", 40)]), idle()]);
-    rig.after(29).await;
-    assert_eq!((rig.known(), rig.age()), (vec!["a@11".to_owned()], Some(29_000)));
+    rig.after(28).await;
+    assert_eq!((rig.known(), rig.age()), (vec!["a@11".to_owned()], Some(28_000)));
     rig.after(2).await;
-    assert_eq!((rig.known(), rig.count(StreamEvent::Frozen)), (vec!["a@40".to_owned()], 1));
+    assert_eq!((rig.known(), rig.restarts()), (vec!["a@40".to_owned()], 3));
     assert!(rig.age().unwrap() < 2_000);
 }
 
@@ -279,7 +277,7 @@ async fn broken_connection_resumes_from_the_last_version() {
     let rig = Rig::new([list(10, &[network("a", 1)]), breaks, idle()]);
     rig.after(5).await;
     assert_eq!(rig.asked(), ["LIST", "WATCH 10", "WATCH 11"]);
-    assert_eq!((rig.store.state(), rig.count(StreamEvent::Failed)), (WatchState::Live, 1));
+    assert_eq!((rig.store.waiting(), rig.restarts()), (None, 2));
 }
 
 #[tokio::test(start_paused = true)]
@@ -308,7 +306,7 @@ async fn missing_permission_or_crd_is_reported() {
     for (refusal, expected) in refusals {
         let rig = Rig::new(std::iter::repeat_n(refusal, 1_000));
         rig.after(300).await;
-        let WatchState::Waiting(why) = rig.store.state() else { panic!("{:?}", rig.store.state()) };
+        let why = rig.store.waiting().unwrap();
         assert!(why.starts_with(expected), "{why}");
         assert_eq!((rig.store.is_ready(), rig.age()), (false, None));
         assert!(rig.asked().len() < 30, "{} requests in 300 s", rig.asked().len());
@@ -320,7 +318,7 @@ async fn watch_starts_once_permission_is_granted() {
     let rig = Rig::new([Answer::status(403, "Forbidden"), list(10, &[network("a", 1)]), idle()]);
     rig.store.ready().await;
     rig.after(1).await;
-    assert_eq!((rig.known(), rig.store.state()), (vec!["a@1".to_owned()], WatchState::Live));
+    assert_eq!((rig.known(), rig.store.waiting()), (vec!["a@1".to_owned()], None));
 }
 
 #[tokio::test(start_paused = true)]
@@ -349,7 +347,7 @@ async fn state_of_a_restored_etcd_is_accepted() {
 async fn lists_are_repeated_regularly() {
     let rig = Rig::new([list(10, &[])].into_iter().chain(std::iter::repeat_n(idle(), 100)));
     rig.after(599).await;
-    assert_eq!((rig.count(StreamEvent::Failed), &rig.asked()[1..].contains(&"LIST".into())), (0, &false));
+    assert_eq!((rig.restarts(), rig.asked()[1..].contains(&"LIST".into())), (1, false));
     rig.after(330).await;
     assert!(rig.asked()[1..].contains(&"LIST".into()));
 }
@@ -360,12 +358,10 @@ async fn several_namespaces_share_one_store() {
     let (client, fake) = Fake::answering([list(10, &[pod("a")]), Answer::status(403, "Forbidden")]);
     let env = WatchEnv {
         client,
-        cache_age: CacheAge::default(),
         process: Environment::new(Arc::new(TestClock(tokio::time::Instant::now())), Transport::Sockets, 1),
-        counters: Arc::new(()),
+        restarts: Family::default(),
     };
-    let scope = Scope::Namespaces(vec!["b".into(), "a".into(), "b".into()]);
-    let (store, run) = watch::<mainstay_core::pod::PodView>(&env, &scope);
+    let (store, run) = watch::<mainstay_core::pod::PodView>(&env, "pods", &["b".into(), "a".into(), "b".into()]);
     let task = tokio::spawn(run);
     tokio::time::sleep(Duration::from_millis(10)).await;
     let mut paths: Vec<_> = fake.requests().iter().map(|request| request.uri.path().to_owned()).collect();
@@ -373,8 +369,23 @@ async fn several_namespaces_share_one_store() {
     assert_eq!(paths, ["/api/v1/namespaces/a/pods", "/api/v1/namespaces/b/pods"]);
     assert_eq!(store.get("a", "val-0").map(|pod| pod.uid.clone()).as_deref(), Some("a"));
     assert!(!store.is_ready());
-    let WatchState::Waiting(why) = store.state() else { panic!("{:?}", store.state()) };
+    let why = store.waiting().unwrap();
     assert!(why.starts_with("pods in b: failed to list: 403"), "{why}");
     assert_eq!(store.age(Mono(9)), None);
     task.abort();
+}
+
+#[tokio::test(start_paused = true)]
+async fn list_removes_missing_objects_of_its_own_namespace_only() {
+    let store = Store::<mainstay_core::pod::PodView>::new("pods", &["a".into(), "b".into()]);
+    let list = |namespace: &str, names: &[&str], at| {
+        let pod = |name| json!({"metadata": {"namespace": namespace, "name": name, "uid": name}}).to_string();
+        let pods = names.iter().map(|name| store.decode(&serde_json::from_str(&pod(name)).unwrap()));
+        store.replace(Some(&namespace.to_owned()), pods.collect(), Mono(at));
+    };
+    list("a", &["val-0", "val-1"], 100);
+    list("b", &["val-9"], 120);
+    list("a", &["val-0", "val-2"], 140);
+    assert_eq!(store.list().iter().map(|pod| pod.name.clone()).collect::<Vec<_>>(), ["val-0", "val-2", "val-9"]);
+    assert_eq!(store.age(Mono(150)), Some(30), "that of the oldest stream");
 }
