@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::signal::{Mono, Now, Server};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 /// An object that is first seen this soon after this process began to lead may be older (milliseconds).
 const TAKEN_OVER: u64 = 30_000;
@@ -38,12 +38,12 @@ struct Seen {
 impl Ages {
     /// Begins a term as leader: existing objects may be older than their first sighting.
     pub fn lead(&self, now: Mono) {
-        self.state().led = now;
+        self.0.lock().led = now;
     }
 
     /// The age of an object (milliseconds).
     pub fn age(&self, uid: &str, created: Server, now: Now) -> u64 {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         let seen = state.see(uid, created, now);
         seen.age.saturating_add(now.mono.since(seen.first))
     }
@@ -57,7 +57,7 @@ impl Ages {
     /// When a deadline of an object passes, relative to the current estimate of the API servers' time. It passes at most
     /// `most` milliseconds after it was first seen.
     pub fn deadline(&self, uid: &str, (deadline, most): (Server, u64), created: Server, now: Now) -> Server {
-        let mut state = self.state();
+        let mut state = self.0.lock();
         let seen = state.see(uid, created, now);
         let (_, end) = *seen.ends.insert(
             seen.ends
@@ -65,10 +65,6 @@ impl Ages {
                 .unwrap_or((deadline, now.mono.plus(deadline.since(now.server).min(most)))),
         );
         now.server.plus(end.since(now.mono))
-    }
-
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
     }
 }
 
@@ -143,6 +139,6 @@ mod tests {
         for hour in 0..100 {
             ages.age(&hour.to_string(), Server(0), at(hour * FORGOTTEN, 0));
         }
-        assert_eq!(ages.state().seen.len(), 1);
+        assert_eq!(ages.0.lock().seen.len(), 1);
     }
 }

@@ -7,12 +7,14 @@ use k8s_openapi::{
 use kube::{
     Api, Client,
     api::{DynamicObject, ListParams},
-    core::ApiResource,
 };
 use mainstay_core::{plan::ApprovalRecord, signal::Server};
 use mainstay_resources::{DecodeStrictly, RemediationApproval, SCHEMA, SCHEMA_ANNOTATION};
 
-use super::{Failed, Verb, call::call};
+use super::{
+    Failed, Verb,
+    call::{call, untyped},
+};
 use crate::cluster::clients::{DEADLINE, deadline};
 
 /// The most approvals of one remediation that are read; a policy can require at most five.
@@ -26,8 +28,7 @@ pub async fn given(
     namespace: &str,
     (name, uid): (&str, &str),
 ) -> Result<Vec<ApprovalRecord>, Failed> {
-    let api: Api<DynamicObject> =
-        Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<RemediationApproval>(&()));
+    let api = untyped::<RemediationApproval>(actuator, Some(namespace));
     let of = ListParams::default().fields(&format!("spec.remediation.uid={uid}")).limit(MOST);
     let found = call("read the approvals", Verb::Read, api.list(&of)).await?;
     if found.items.is_empty() {

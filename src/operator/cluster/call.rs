@@ -2,9 +2,9 @@
 
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
-    Api, Client,
+    Api, Client, Resource,
     api::{Patch, PatchParams, PostParams},
-    core::ObjectList,
+    core::{ApiResource, DynamicObject, ObjectList},
 };
 use serde_json::{Value, json};
 
@@ -18,6 +18,11 @@ pub(super) async fn call<T>(
     request: impl Future<Output = Result<T, kube::Error>>,
 ) -> Result<T, Failed> {
     deadline(DEADLINE, request).await.map_err(|error| Failed::of(doing, verb, &error))
+}
+
+/// Sends a change of which only the outcome matters.
+pub(super) async fn attempt<T>(verb: Verb, request: impl Future<Output = Result<T, kube::Error>>) -> Outcome {
+    deadline(DEADLINE, request).await.map_or_else(|error| Outcome::of(verb, &error), |_| Outcome::Done)
 }
 
 /// Whether Mainstay lacks the permission.
@@ -50,6 +55,18 @@ pub(super) async fn list<T: Clone>(
     Ok(items)
 }
 
+/// The objects of a kind with all their fields, also those that this version does not know. `None`: of the whole cluster.
+pub(super) fn untyped<K: Resource<DynamicType = ()>>(
+    client: &Client,
+    namespace: Option<&str>,
+) -> Api<DynamicObject> {
+    let (client, kind) = (client.clone(), ApiResource::erase::<K>(&()));
+    match namespace {
+        Some(namespace) => Api::namespaced_with(client, namespace, &kind),
+        None => Api::all_with(client, &kind),
+    }
+}
+
 pub(super) fn unsent<E: Into<kube::core::request::Error>>(doing: &'static str) -> impl FnOnce(E) -> Failed {
     move |error| Failed::of(doing, Verb::Read, &kube::Error::BuildRequest(error.into()).into())
 }
@@ -66,10 +83,7 @@ pub(super) async fn patch_pod(
     (metadata["uid"], metadata["resourceVersion"]) = (json!(uid), json!(version));
     let patch = Patch::Merge(json!({"metadata": metadata}));
     let pods: Api<Pod> = Api::namespaced(actuator.clone(), namespace);
-    match deadline(DEADLINE, pods.patch_metadata(name, &patching(manager), &patch)).await {
-        Ok(_) => Outcome::Done,
-        Err(error) => Outcome::of(Verb::Write, &error),
-    }
+    attempt(Verb::Write, pods.patch_metadata(name, &patching(manager), &patch)).await
 }
 
 pub(super) fn patching(manager: &str) -> PatchParams {

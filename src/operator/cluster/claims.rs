@@ -76,7 +76,7 @@ pub async fn read_claim_template(
     claim: &str,
 ) -> Result<Option<ClaimTemplate>, Failed> {
     let Some(owner) = pod.owner.as_ref().filter(|owner| owner.kind == "StatefulSet") else { return Ok(None) };
-    let sets = Request::new(format!("/apis/apps/v1/namespaces/{}/statefulsets", pod.namespace));
+    let sets = objects::workloads(&pod.namespace, "statefulsets");
     let set = objects::get(client, "read the StatefulSet", &sets, &owner.name).await?.unwrap_or_default();
     let mut templates = items(&set["spec"]["volumeClaimTemplates"]);
     let template = templates.find(|of| format!("{}-{}", text(&of["metadata"]["name"]), pod.name) == claim);

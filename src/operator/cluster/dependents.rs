@@ -15,7 +15,12 @@ use mainstay_core::pod::{
 use mainstay_resources::{IN_ROTATION, NodeHealthPolicy};
 use serde_json::Value;
 
-use super::{objects::items, readiness::list_pods, scopes, services::selects_by};
+use super::{
+    objects::{items, workloads},
+    readiness::list_pods,
+    scopes,
+    services::selects_by,
+};
 
 /// `None` if the API server lacks the kind or the object, or the caller the right.
 fn unless_absent<T>(answer: kube::Result<T>) -> kube::Result<Option<T>> {
@@ -47,7 +52,7 @@ async fn read_owner(client: &Client, pod: &PodView) -> kube::Result<Option<Value
     let owner =
         pod.owner.as_ref().filter(|of| ["StatefulSet", "ReplicaSet", "DaemonSet"].contains(&of.kind.as_str()));
     let Some(owner) = owner else { return Ok(None) };
-    let kind = Request::new(format!("/apis/apps/v1/namespaces/{}/{}s", pod.namespace, owner.kind.to_lowercase()));
+    let kind = workloads(&pod.namespace, &format!("{}s", owner.kind.to_lowercase()));
     let request = kind.get(&owner.name, &GetParams::default()).map_err(kube::Error::BuildRequest)?;
     unless_absent(client.request(request).await)
 }

@@ -15,11 +15,8 @@ use super::{Failed, call::list};
 const MOST: u32 = 500;
 
 pub async fn read_disruption_budgets(actuator: &Client, pod: &PodView) -> Result<Vec<Value>, Failed> {
-    let (api, all) = (
-        Api::<PodDisruptionBudget>::namespaced(actuator.clone(), &pod.namespace),
-        ListParams::default().limit(MOST),
-    );
-    let budgets = list("read the disruption budgets", MOST, api.list(&all)).await?;
+    let api: Api<PodDisruptionBudget> = Api::namespaced(actuator.clone(), &pod.namespace);
+    let budgets = list("read the disruption budgets", MOST, api.list(&ListParams::default().limit(MOST))).await?;
 
     let selecting = budgets.iter().filter_map(|budget| {
         let selector = Selector::try_from(budget.spec.as_ref()?.selector.clone()?).ok()?;

@@ -259,13 +259,18 @@ fn spec(given: &Given<'_>) -> SigningOrderSpec {
     } else {
         format!("{} asks for it, of {}", given.requested_by, given.pod)
     };
+    failover_spec(&given.action.identity, given.action.epoch, bounded(&why))
+}
+
+/// Mainstay's own order to end a signing term, and to let the first member that is ready sign.
+pub(super) fn failover_spec(identity: &str, epoch: i64, reason: String) -> SigningOrderSpec {
     SigningOrderSpec {
-        identity: given.action.identity.clone(),
-        epoch: given.action.epoch,
+        identity: identity.to_owned(),
+        epoch,
         by: MAINSTAY.into(),
         init: None,
         adopt: None,
-        failover: Some(SwitchOrder { to: None, reason: bounded(&why), ignored_pods: Vec::new() }),
+        failover: Some(SwitchOrder { to: None, reason, ignored_pods: Vec::new() }),
         release: None,
     }
 }

@@ -26,6 +26,12 @@ async fn read_target(actuator: &Client, namespace: &str, target: &TargetIdentity
     found.filter(|pod| pod["metadata"]["uid"] == target.uid).ok_or(Outcome::Gone)
 }
 
+/// By a strategic merge patch, which merges containers by their names.
+async fn change_pod(actuator: &Client, namespace: &str, pod: &str, change: Value) -> Outcome {
+    let request = collection(namespace, "pods").patch(pod, &patching(MANAGER), &Patch::Strategic(change));
+    objects::send(actuator, Verb::Write, request).await
+}
+
 /// The kubelet restarts the running containers among them. An init container that has ended does not run again.
 pub async fn switch_image(
     actuator: &Client,
@@ -57,8 +63,7 @@ pub async fn switch_image(
         };
     }
     let change = json!({"metadata": {"resourceVersion": pod["metadata"]["resourceVersion"]}, "spec": spec});
-    let request = collection(namespace, "pods").patch(&target.pod, &patching(MANAGER), &Patch::Strategic(change));
-    objects::send(actuator, Verb::Write, request).await
+    change_pod(actuator, namespace, &target.pod, change).await
 }
 
 fn read_pins(pod: &Value) -> PinnedImages {
@@ -107,13 +112,7 @@ pub async fn restart_container(actuator: &Client, restart: &ContainerRestart<'_>
     pins.0.insert(container.into(), PinnedImage { original, pinned, remediation: remediation.into(), restarts });
     let metadata =
         json!({"resourceVersion": resource_version, "annotations": {PINNED_IMAGES: json!(pins).to_string()}});
-    let change = Patch::Strategic(json!({"metadata": metadata, "spec": spec}));
-    objects::send(
-        actuator,
-        Verb::Write,
-        collection(namespace, "pods").patch(&target.pod, &patching(MANAGER), &change),
-    )
-    .await
+    change_pod(actuator, namespace, &target.pod, json!({"metadata": metadata, "spec": spec})).await
 }
 
 /// An ephemeral container is pulled on the pod's machine with the pod's credentials, and keeps the kubelet from collecting
@@ -143,10 +142,6 @@ pub async fn pull_image(
     let change = json!({"metadata": {"resourceVersion": pod["metadata"]["resourceVersion"]},
         "spec": {"ephemeralContainers": [container]}});
     let (pods, change) = (collection(namespace, "pods"), Patch::Strategic(change));
-    objects::send(
-        actuator,
-        Verb::Write,
-        pods.patch_subresource("ephemeralcontainers", &target.pod, &patching(MANAGER), &change),
-    )
-    .await
+    let request = pods.patch_subresource("ephemeralcontainers", &target.pod, &patching(MANAGER), &change);
+    objects::send(actuator, Verb::Write, request).await
 }

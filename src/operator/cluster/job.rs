@@ -12,7 +12,8 @@ use serde_json::{Map, Value, json};
 
 use super::{
     Failed, Outcome, Verb,
-    call::{find, is_forbidden},
+    call::{find, is_forbidden, untyped},
+    objects::items,
 };
 use crate::cluster::clients::{CallError, DEADLINE, deadline};
 
@@ -94,7 +95,7 @@ pub async fn read_cron_job(
     name: &str,
     own: &str,
 ) -> Result<CronJobFacts, Failed> {
-    let found = match get(actuator, namespace, name).await {
+    let found = match deadline(DEADLINE, cron_jobs(actuator, namespace).get(name)).await {
         Ok(found) => found,
         Err(error) if is_forbidden(&error) => return Ok(CronJobFacts::Forbidden),
         Err(error) if Outcome::of(Verb::Read, &error) == Outcome::Gone => return Ok(CronJobFacts::Absent),
@@ -123,23 +124,17 @@ pub async fn read_cron_job(
 
 /// Creates the job. An existing one with the same name and purpose counts as this job.
 pub async fn run_job(actuator: &Client, order: &JobOrder) -> Outcome {
-    let template = match get(actuator, &order.namespace, &order.cron_job).await {
-        Ok(found) => found,
-        // Nothing was created yet, whatever the answer was.
-        Err(error) => {
-            return match Outcome::of(Verb::Read, &error) {
-                Outcome::Gone => Outcome::Refused(format!("CronJob {} no longer exists", order.cron_job)),
-                Outcome::Unknown(why) => Outcome::Moved(why),
-                outcome => outcome,
-            };
-        }
+    let template = match find("read the CronJob", cron_jobs(actuator, &order.namespace).get(&order.cron_job)).await
+    {
+        Ok(Some(found)) => found,
+        Ok(None) => return Outcome::Refused(format!("CronJob {} no longer exists", order.cron_job)),
+        Err(failed) => return failed.before_write(),
     };
     if revision(&template) != order.revision || template.data["spec"]["suspend"] != json!(true) {
         return Outcome::Refused(format!("CronJob {} has changed since this was decided", order.cron_job));
     }
     let jobs: Api<Job> = Api::namespaced(actuator.clone(), &order.namespace);
-    let raw: Api<DynamicObject> =
-        Api::namespaced_with(actuator.clone(), &order.namespace, &ApiResource::erase::<Job>(&()));
+    let raw = untyped::<Job>(actuator, Some(&order.namespace));
     match deadline(DEADLINE, raw.create(&PostParams::default(), &made_of(&template, order))).await {
         Ok(_) => Outcome::Done,
         Err(CallError::Kube(kube::Error::Api(status))) if status.is_already_exists() => {
@@ -160,11 +155,9 @@ pub async fn read_job(actuator: &Client, namespace: &str, name: &str, mark: &str
     Ok(job.map_or(JobState::Absent, |job| state_of(&job)))
 }
 
-/// Reads a `CronJob` untyped, so that fields unknown to this version are kept in the template.
-async fn get(actuator: &Client, namespace: &str, name: &str) -> Result<DynamicObject, CallError> {
-    let api: Api<DynamicObject> =
-        Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<CronJob>(&()));
-    deadline(DEADLINE, api.get(name)).await
+/// Untyped, so that fields unknown to this version are kept in the template.
+fn cron_jobs(actuator: &Client, namespace: &str) -> Api<DynamicObject> {
+    untyped::<CronJob>(actuator, Some(namespace))
 }
 
 /// The version of the spec.
@@ -211,7 +204,7 @@ fn made_of(cron_job: &DynamicObject, order: &JobOrder) -> DynamicObject {
 fn set_env(pod: &mut Value, env: &[(&'static str, String)]) {
     for list in ["initContainers", "containers"] {
         for container in pod[list].as_array_mut().into_iter().flatten() {
-            let written = container["env"].as_array().into_iter().flatten();
+            let written = items(&container["env"]);
             let others = written.filter(|one| env.iter().all(|(name, _)| one["name"] != *name)).cloned();
             let ours = env.iter().map(|(name, value)| json!({"name": name, "value": value}));
             container["env"] = others.chain(ours).collect();

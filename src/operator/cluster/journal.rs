@@ -8,7 +8,7 @@ use kube::{
 };
 use mainstay_core::signal::Server;
 use mainstay_resources::{ALERT_ENDED, FINALIZER, NodeRemediation, NodeRemediationStatus};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::{
     Failed, Outcome, Verb,
@@ -31,7 +31,7 @@ pub enum Created {
 /// whether it was created.
 pub async fn create(actuator: &Client, object: &NodeRemediation) -> Result<Created, Failed> {
     const DOING: &str = "create a remediation";
-    let (api, name) = (api(actuator, object), object.name_any());
+    let (api, name) = (api(actuator, &object.metadata), object.name_any());
     let mut object = object.clone();
     object.metadata.finalizers = Some(vec![FINALIZER.into()]);
     match deadline(DEADLINE, api.create(&posting(MANAGER), &object)).await {
@@ -58,7 +58,7 @@ pub async fn write_status(
 ) -> Result<NodeRemediation, Failed> {
     let mut next = object.clone();
     next.status = Some(status);
-    let (api, name) = (api(actuator, object), object.name_any());
+    let (api, name) = (api(actuator, &object.metadata), object.name_any());
     call("write the status of a remediation", Verb::Write, api.replace_status(&name, &posting(MANAGER), &next))
         .await
 }
@@ -67,16 +67,9 @@ pub async fn write_status(
 pub async fn hold(actuator: &Client, object: &NodeRemediation) -> Result<NodeRemediation, Failed> {
     let metadata = &object.metadata;
     let held: Vec<_> = metadata.finalizers.iter().flatten().map(String::as_str).chain([FINALIZER]).collect();
-    let patch = json!({"metadata": {
-        "uid": metadata.uid, "resourceVersion": metadata.resource_version, "finalizers": held,
-    }});
-    let (api, name) = (api(actuator, object), object.name_any());
-    call(
-        "add the finalizer to a remediation",
-        Verb::Write,
-        api.patch(&name, &patching(MANAGER), &Patch::Merge(&patch)),
-    )
-    .await
+    let (params, patch) = (patching(MANAGER), Patch::Merge(set_finalizers(metadata, &held)));
+    let (api, name) = (api(actuator, metadata), object.name_any());
+    call("add the finalizer to a remediation", Verb::Write, api.patch(&name, &params, &patch)).await
 }
 
 /// Removes our finalizer from a remediation, if it has not changed since it was read. Succeeds if it no longer exists.
@@ -89,22 +82,14 @@ pub async fn let_go_unread(actuator: &Client, metadata: &ObjectMeta) -> Result<(
     if !holds(metadata) {
         return Ok(());
     }
-    let others: Vec<_> = metadata.finalizers.iter().flatten().filter(|other| *other != FINALIZER).collect();
-    // In a merge patch, uid and resourceVersion are preconditions: 409 if they differ from the object's.
-    let patch = json!({"metadata": {
-        "uid": metadata.uid, "resourceVersion": metadata.resource_version, "finalizers": others,
-    }});
-    let namespace = metadata.namespace.as_deref().unwrap_or_default();
-    let api: Api<NodeRemediation> = Api::namespaced(actuator.clone(), namespace);
-    let name = metadata.name.as_deref().unwrap_or_default();
-    gone_is_done(
-        call(
-            "remove the finalizer of a remediation",
-            Verb::Write,
-            api.patch_metadata(name, &patching(MANAGER), &Patch::Merge(&patch)),
-        )
-        .await,
-    )
+    let others: Vec<_> =
+        metadata.finalizers.iter().flatten().map(String::as_str).filter(|other| *other != FINALIZER).collect();
+    merge(actuator, "remove the finalizer of a remediation", metadata, set_finalizers(metadata, &others)).await
+}
+
+/// In a merge patch, uid and resourceVersion are preconditions: 409 if they differ from the object's.
+fn set_finalizers(read: &ObjectMeta, finalizers: &[&str]) -> Value {
+    json!({"metadata": {"uid": read.uid, "resourceVersion": read.resource_version, "finalizers": finalizers}})
 }
 
 /// Records that the alert of a remediation has ended, so that the next leader does not send it again.
@@ -116,14 +101,14 @@ pub async fn mark_alert_ended(actuator: &Client, object: &NodeRemediation, at: S
 pub async fn note_time(actuator: &Client, object: &NodeRemediation, key: &str, at: Server) -> Result<(), Failed> {
     let at = jiff::Timestamp::from_millisecond(at.0).unwrap_or(jiff::Timestamp::UNIX_EPOCH);
     let patch = json!({"metadata": {"uid": object.metadata.uid, "annotations": {key: at}}});
-    let (api, name) = (api(actuator, object), object.name_any());
+    merge(actuator, "annotate a remediation", &object.metadata, patch).await
+}
+
+/// Changes the metadata of a remediation. Succeeds if it no longer exists.
+async fn merge(actuator: &Client, doing: &'static str, of: &ObjectMeta, patch: Value) -> Result<(), Failed> {
+    let (api, name) = (api(actuator, of), of.name.as_deref().unwrap_or_default());
     gone_is_done(
-        call(
-            "annotate a remediation",
-            Verb::Write,
-            api.patch_metadata(&name, &patching(MANAGER), &Patch::Merge(&patch)),
-        )
-        .await,
+        call(doing, Verb::Write, api.patch_metadata(name, &patching(MANAGER), &Patch::Merge(patch))).await,
     )
 }
 
@@ -141,7 +126,7 @@ pub fn holds(metadata: &ObjectMeta) -> bool {
 pub async fn delete(actuator: &Client, object: &NodeRemediation) -> Result<(), Failed> {
     let preconditions = Preconditions { uid: object.uid(), resource_version: object.resource_version() };
     let params = DeleteParams::default().preconditions(preconditions);
-    let (api, name) = (api(actuator, object), object.name_any());
+    let (api, name) = (api(actuator, &object.metadata), object.name_any());
     gone_is_done(call("delete a remediation", Verb::Delete, api.delete(&name, &params)).await)
 }
 
@@ -152,14 +137,12 @@ fn gone_is_done<T>(answer: Result<T, Failed>) -> Result<(), Failed> {
     }
 }
 
-fn api(actuator: &Client, object: &NodeRemediation) -> Api<NodeRemediation> {
-    Api::namespaced(actuator.clone(), &object.namespace().unwrap_or_default())
+fn api(actuator: &Client, of: &ObjectMeta) -> Api<NodeRemediation> {
+    Api::namespaced(actuator.clone(), of.namespace.as_deref().unwrap_or_default())
 }
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
     use crate::cluster::fake::{Answer, Fake};
     use mainstay_resources::Phase;

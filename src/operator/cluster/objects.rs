@@ -5,13 +5,15 @@ use kube::{
     api::{DeleteParams, GetParams, Patch},
     core::{Request, params::Preconditions},
 };
+pub(super) use mainstay_core::client::text;
 use mainstay_core::signal::Server;
 use mainstay_resources::Size;
+use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
 use super::{
     Failed, Outcome, Verb,
-    call::{call, find, patching, unsent},
+    call::{attempt, find, patching, unsent},
 };
 
 pub(super) const MANAGER: &str = "mainstay-repair";
@@ -19,6 +21,11 @@ pub(super) const MANAGER: &str = "mainstay-repair";
 /// The path of a namespaced collection of the core API.
 pub(super) fn collection(namespace: &str, plural: &str) -> Request {
     Request::new(format!("/api/v1/namespaces/{namespace}/{plural}"))
+}
+
+/// The same for the API of workloads.
+pub(super) fn workloads(namespace: &str, plural: &str) -> Request {
+    Request::new(format!("/apis/apps/v1/namespaces/{namespace}/{plural}"))
 }
 
 /// `None` if it does not exist.
@@ -31,16 +38,16 @@ pub(super) async fn get(
     find(doing, client.request(of.get(name, &GetParams::default()).map_err(unsent(doing))?)).await
 }
 
-pub(super) async fn send(
-    actuator: &Client,
-    verb: Verb,
-    request: Result<http::Request<Vec<u8>>, kube::core::request::Error>,
-) -> Outcome {
+type Built = Result<http::Request<Vec<u8>>, kube::core::request::Error>;
+
+pub(super) async fn send(actuator: &Client, verb: Verb, request: Built) -> Outcome {
+    send_expecting::<IgnoredAny>(actuator, verb, request).await
+}
+
+/// The outcome is unknown unless the answer is a `T`.
+pub(super) async fn send_expecting<T: DeserializeOwned>(actuator: &Client, verb: Verb, request: Built) -> Outcome {
     match request {
-        Ok(request) => {
-            let sent = call("write", verb, actuator.request::<serde::de::IgnoredAny>(request)).await;
-            sent.map_or_else(|failed| failed.outcome, |_| Outcome::Done)
-        }
+        Ok(request) => attempt(verb, actuator.request::<T>(request)).await,
         Err(error) => Outcome::Refused(error.to_string()),
     }
 }
@@ -65,10 +72,6 @@ pub(super) async fn delete(actuator: &Client, of: &Request, name: &str, uid: &st
         Outcome::Gone => Outcome::Done,
         outcome => outcome,
     }
-}
-
-pub(super) fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
 }
 
 pub(super) fn size(value: &Value) -> Option<Size> {

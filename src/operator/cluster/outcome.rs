@@ -58,6 +58,10 @@ pub struct Failed {
 }
 
 impl Failed {
+    pub fn of(doing: &'static str, verb: Verb, error: &CallError) -> Self {
+        Self { doing, outcome: Outcome::of(verb, error) }
+    }
+
     /// The outcome of a change whose read before it has failed: nothing was written, whatever the answer was.
     pub fn before_write(self) -> Outcome {
         match self.outcome {
@@ -128,12 +132,6 @@ impl fmt::Display for Outcome {
             Self::Throttled { retry_after_ms } => write!(f, "the API server asks to wait {retry_after_ms} ms"),
             Self::Unknown(why) => write!(f, "outcome unknown: the request may have been applied: {why}"),
         }
-    }
-}
-
-impl Failed {
-    pub fn of(doing: &'static str, verb: Verb, error: &CallError) -> Self {
-        Self { doing, outcome: Outcome::of(verb, error) }
     }
 }
 

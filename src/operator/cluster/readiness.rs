@@ -17,8 +17,7 @@ use mainstay_core::{
 use mainstay_resources::IN_ROTATION;
 use serde_json::json;
 
-use super::{Failed, Outcome, RotationOrder, Verb, call::patching, read::read_pod, rotate::MANAGER};
-use crate::cluster::clients::{DEADLINE, deadline};
+use super::{Failed, Outcome, RotationOrder, Verb, call::patching, objects, read::read_pod, rotate::MANAGER};
 
 /// Pods per page. A pod may have tens of kilobytes, and a whole page is held in memory.
 const PAGE: u32 = 200;
@@ -38,16 +37,9 @@ pub(super) async fn turn(actuator: &Client, order: &RotationOrder) -> Outcome {
             "lastTransitionTime": at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
         }]},
     });
-    let request = Request::new(Pod::url_path(&(), Some(&order.namespace)));
-    let request =
-        match request.patch_subresource("status", &order.pod, &patching(MANAGER), &Patch::Strategic(&patch)) {
-            Ok(request) => request,
-            Err(error) => return Outcome::of(Verb::Write, &kube::Error::BuildRequest(error).into()),
-        };
-    match deadline(DEADLINE, actuator.request::<PodView>(request)).await {
-        Ok(_) => Outcome::Done,
-        Err(error) => Outcome::of(Verb::Write, &error),
-    }
+    let pods = objects::collection(&order.namespace, "pods");
+    let request = pods.patch_subresource("status", &order.pod, &patching(MANAGER), &Patch::Strategic(&patch));
+    objects::send_expecting::<PodView>(actuator, Verb::Write, request).await
 }
 
 /// Opens the readiness gate of a pod that no policy has taken out of rotation. `None` if a live read shows that there is
@@ -63,13 +55,8 @@ pub async fn open_gate(
     if !pod.waits_at_its_gate() || protected(&pod) {
         return Ok(None);
     }
-    Ok(Some(
-        turn(
-            actuator,
-            &RotationOrder { switch: Switch::Gate, policy: String::new(), ..RotationOrder::back(&pod, now) },
-        )
-        .await,
-    ))
+    let order = RotationOrder { switch: Switch::Gate, policy: String::new(), ..RotationOrder::back(&pod, now) };
+    Ok(Some(turn(actuator, &order).await))
 }
 
 /// The pods of a namespace, or of all, whose readiness gate Mainstay has closed.

@@ -1,13 +1,14 @@
 //! The replicas of a workload, by its `scale` subresource, as an autoscaler sets them. Nothing else of a workload is written.
 
 use k8s_openapi::api::autoscaling::v1::Scale;
-use kube::{Client, api::PostParams, core::Request};
+use kube::{Client, core::Request};
 use mainstay_core::client::PodSetup;
 use mainstay_resources::WorkloadKind;
 
 use super::{
     Failed, Outcome, Verb,
-    call::{call, unsent},
+    call::{call, posting, unsent},
+    objects,
 };
 
 /// The replicas that a workload wanted when it was read.
@@ -15,16 +16,15 @@ use super::{
 pub struct Replicas {
     pub wanted: i32,
     scale: Scale,
-    collection: String,
+    collection: Request,
     name: String,
 }
 
-fn name_collection(namespace: &str, kind: WorkloadKind) -> String {
-    let plural = match kind {
-        WorkloadKind::Deployment => "deployments",
-        WorkloadKind::StatefulSet => "statefulsets",
-    };
-    format!("/apis/apps/v1/namespaces/{namespace}/{plural}")
+fn workloads(namespace: &str, kind: WorkloadKind) -> Request {
+    match kind {
+        WorkloadKind::Deployment => objects::workloads(namespace, "deployments"),
+        WorkloadKind::StatefulSet => objects::workloads(namespace, "statefulsets"),
+    }
 }
 
 /// What its next pod would be started with; `None` if there is no such workload.
@@ -34,8 +34,7 @@ pub async fn read_pod_setup(
     kind: WorkloadKind,
     name: &str,
 ) -> Result<Option<PodSetup>, Failed> {
-    let collection = Request::new(name_collection(namespace, kind));
-    let workload = super::objects::get(actuator, "read a workload", &collection, name).await?;
+    let workload = objects::get(actuator, "read a workload", &workloads(namespace, kind), name).await?;
     Ok(workload.map(|workload| PodSetup::read(&workload["spec"]["template"]["spec"])))
 }
 
@@ -46,8 +45,8 @@ pub async fn read_replicas(
     name: &str,
 ) -> Result<Replicas, Failed> {
     const DOING: &str = "read the replicas of a workload";
-    let collection = name_collection(namespace, kind);
-    let request = Request::new(&collection).get_subresource("scale", name).map_err(unsent(DOING))?;
+    let collection = workloads(namespace, kind);
+    let request = collection.get_subresource("scale", name).map_err(unsent(DOING))?;
     let scale: Scale = call(DOING, Verb::Read, actuator.request(request)).await?;
     // The API leaves a zero out.
     let wanted = scale.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(0);
@@ -60,13 +59,7 @@ pub async fn scale(actuator: &Client, mut read: Replicas, replicas: i32) -> Outc
         return Outcome::Done;
     }
     read.scale.spec.get_or_insert_default().replicas = Some(replicas);
-    let params = PostParams { field_manager: Some("mainstay-standby".into()), ..PostParams::default() };
     let body = serde_json::to_vec(&read.scale).unwrap_or_default();
-    match Request::new(read.collection).replace_subresource("scale", &read.name, &params, body) {
-        Ok(request) => {
-            let written = call("scale a workload", Verb::Write, actuator.request::<Scale>(request)).await;
-            written.map_or_else(|failed| failed.outcome, |_| Outcome::Done)
-        }
-        Err(error) => Outcome::Refused(error.to_string()),
-    }
+    let request = read.collection.replace_subresource("scale", &read.name, &posting("mainstay-standby"), body);
+    objects::send_expecting::<Scale>(actuator, Verb::Write, request).await
 }

@@ -80,14 +80,9 @@ impl ServiceList {
             return Some(ServiceObstacle::NoneFollows);
         }
         let keeps_pod = |service: &Service| {
-            let selector = service
-                .spec
-                .as_ref()?
-                .selector
-                .as_ref()
-                .filter(|selector| !selector.is_empty() && !selector.contains_key(SERVING))?;
-            let stays =
-                selector.iter().all(|(key, value)| pod.labels.get(key) == Some(value)) && !chooses(service, pod);
+            let stays = selects(service, pod)
+                && !service.spec.as_ref()?.selector.as_ref()?.contains_key(SERVING)
+                && !chooses(service, pod);
             let object = stays.then(|| serde_json::to_value(service).ok())??;
             service.metadata.name.clone().filter(|_| has_client_port(&object) && !names_single_pods(&object))
         };
@@ -95,13 +90,8 @@ impl ServiceList {
     }
 
     pub async fn read(actuator: &Client, namespace: &str) -> Result<Self, Failed> {
-        list(
-            "read the Services",
-            MOST,
-            Api::namespaced(actuator.clone(), namespace).list(&ListParams::default().limit(MOST)),
-        )
-        .await
-        .map(|services| Self(services.into()))
+        let api: Api<Service> = Api::namespaced(actuator.clone(), namespace);
+        Ok(Self(list("read the Services", MOST, api.list(&ListParams::default().limit(MOST))).await?.into()))
     }
 
     async fn read_chosen(
@@ -156,8 +146,6 @@ impl ServiceList {
 /// Whether a Service selects the pod in rotation, and does not select it out of rotation.
 fn chooses(service: &Service, pod: &PodView) -> bool {
     let Some(spec) = &service.spec else { return false };
-    let Some(selector) = &spec.selector else { return false };
-    let has = |(key, value): (&String, &String)| pod.labels.get(key) == Some(value);
     match pod.switch() {
         // A Service without the label in its selector does not follow the rotation.
         Switch::Label => selects_by(service, pod, IN_ROTATION),
@@ -166,9 +154,16 @@ fn chooses(service: &Service, pod: &PodView) -> bool {
         Switch::Gate => {
             let asks =
                 spec.publish_not_ready_addresses != Some(true) && spec.type_.as_deref() != Some("ExternalName");
-            asks && !selector.is_empty() && selector.iter().all(has)
+            asks && selects(service, pod)
         }
     }
+}
+
+/// Whether a Service selects the pod with the labels that it has now. An empty selector selects nothing.
+fn selects(service: &Service, pod: &PodView) -> bool {
+    let selector = service.spec.as_ref().and_then(|spec| spec.selector.as_ref());
+    selector
+        .is_some_and(|all| !all.is_empty() && all.iter().all(|(key, value)| pod.labels.get(key) == Some(value)))
 }
 
 /// Whether a Service selects the pod if, and only if, this label is true.

@@ -3,7 +3,6 @@
 use kube::{
     Api, Client, Resource,
     api::{DynamicObject, ListParams, ObjectMeta, Patch, PatchParams},
-    core::ApiResource,
 };
 use mainstay_resources::{
     SigningIdentity, SigningIdentitySpec, SigningIdentityStatus, SigningOrder, SigningOrderStatus,
@@ -13,7 +12,8 @@ use serde_json::{Value, json};
 
 use super::{
     Failed, Outcome, Verb,
-    call::{call, find, posting},
+    call::{call, find, posting, untyped},
+    objects::{items, text},
     outcome::bounded,
 };
 
@@ -39,17 +39,16 @@ impl Identity {
 /// Reads an identity; `None` if it does not exist.
 pub async fn read_identity(actuator: &Client, name: &str) -> Result<Option<Identity>, Failed> {
     // Spec and status are decoded separately, so that an unreadable part affects only the group that the identity names.
-    let api: Api<DynamicObject> = Api::all_with(actuator.clone(), &ApiResource::erase::<SigningIdentity>(&()));
+    let api = untyped::<SigningIdentity>(actuator, None);
     Ok(find("read a signing identity", api.get(name)).await?.map(|object| found(name, object)))
 }
 
 /// Reads the keys of all identities from a quorum, also of those that this version cannot read completely.
 pub async fn read_identity_keys(actuator: &Client) -> Result<Vec<IdentityKeys>, Failed> {
-    let api: Api<DynamicObject> = Api::all_with(actuator.clone(), &ApiResource::erase::<SigningIdentity>(&()));
+    let api = untyped::<SigningIdentity>(actuator, None);
     let all =
         call("read the keys of all signing identities", Verb::Read, api.list(&ListParams::default())).await?;
-    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-    let keys = |part: &Value| part["additionalKeys"].as_array().into_iter().flatten().map(text).collect();
+    let keys = |part: &Value| items(&part["additionalKeys"]).map(|key| text(key).to_owned()).collect();
     let keys_of = |object: DynamicObject| {
         let (spec, status) = (&object.data["spec"], &object.data["status"]);
         IdentityKeys {

@@ -5,14 +5,14 @@ use kube::{
     Api, Client, Resource, ResourceExt,
     api::{Patch, PatchParams},
 };
-use mainstay_resources::{FailoverGroup, MAINSTAY, SigningOrder, SigningOrderSpec, SwitchOrder};
+use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::sites::SiteReport;
 use serde_json::json;
 
 use super::{
-    Failed,
+    Failed, Verb,
     call::{call, find, posting},
-    outcome::Verb,
+    failover::failover_spec,
 };
 
 const REPORT: &str = "mainstay.dev/site-report";
@@ -56,13 +56,8 @@ pub async fn write_report(
     let lease = json!({"apiVersion": "coordination.k8s.io/v1", "kind": "Lease",
         "metadata": {"name": name, "annotations": {REPORT: json!(report).to_string()}},
         "spec": {"holderIdentity": site, "renewTime": format!("{now:.6}")}});
-    call(
-        "report to the arbiter",
-        Verb::Write,
-        leases.patch(&name, &PatchParams::apply(MANAGER).force(), &Patch::Apply(lease)),
-    )
-    .await
-    .map(drop)
+    let (params, patch) = (PatchParams::apply(MANAGER).force(), Patch::Apply(lease));
+    call("report to the arbiter", Verb::Write, leases.patch(&name, &params, &patch)).await.map(drop)
 }
 
 /// The group owns the order; those of a policy belong to its remediation.
@@ -73,17 +68,7 @@ pub async fn order_takeover(
     epoch: i64,
     reason: String,
 ) -> Result<(), Failed> {
-    let failover = Some(SwitchOrder { to: None, reason, ignored_pods: Vec::new() });
-    let spec = SigningOrderSpec {
-        identity: group.spec.identity.clone(),
-        epoch,
-        by: MAINSTAY.into(),
-        init: None,
-        adopt: None,
-        failover,
-        release: None,
-    };
-    let mut order = SigningOrder::new(name, spec);
+    let mut order = SigningOrder::new(name, failover_spec(&group.spec.identity, epoch, reason));
     order.owner_references_mut().extend(group.owner_ref(&()));
     let orders = Api::namespaced(actuator.clone(), &group.namespace().unwrap_or_default());
     call("order a takeover", Verb::Write, orders.create(&posting(MANAGER), &order)).await.map(drop)

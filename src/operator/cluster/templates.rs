@@ -1,6 +1,6 @@
 //! Reads the pod template of a `StatefulSet`.
 
-use kube::{Client, core::Request};
+use kube::Client;
 use mainstay_core::{fleet::Template, pod::Owner};
 
 use super::{
@@ -11,8 +11,7 @@ use super::{
 /// `None` if the `StatefulSet` is gone, and would recreate no pod.
 pub async fn read_template(client: &Client, namespace: &str, owner: &Owner) -> Result<Option<Template>, Failed> {
     const DOING: &str = "read the StatefulSet";
-    let sets = Request::new(format!("/apis/apps/v1/namespaces/{namespace}/statefulsets"));
-    let set = objects::get(client, DOING, &sets, &owner.name).await?;
+    let set = objects::get(client, DOING, &objects::workloads(namespace, "statefulsets"), &owner.name).await?;
     let set =
         set.filter(|set| set["metadata"]["uid"] == owner.uid && set["metadata"]["deletionTimestamp"].is_null());
     let Some(set) = set else { return Ok(None) };

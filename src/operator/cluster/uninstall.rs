@@ -4,30 +4,24 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, ObjectMeta};
 use kube::{
-    Api, Client,
-    api::{ListParams, Patch},
-    core::{ApiResource, DynamicObject},
+    Client,
+    api::{DynamicObject, ListParams, Patch},
 };
 use mainstay_resources::{FailoverGroup, SigningIdentity};
 use serde_json::json;
 
 use super::{
     Failed, Verb,
-    call::{call, find, patching},
+    call::{call, find, patching, untyped},
     ledger,
     objects::{items, text},
     watch::Key,
 };
 
-fn groups(client: &Client, namespace: &str) -> Api<DynamicObject> {
-    Api::namespaced_with(client.clone(), namespace, &ApiResource::erase::<FailoverGroup>(&()))
-}
-
 /// The groups that have a signing record, in these namespaces or in all. Between two signing terms a group does not sign,
 /// and needs Mainstay all the more.
 pub async fn list_groups_with_record(client: &Client, namespaces: &[String]) -> Result<Vec<Key>, Failed> {
-    let identities: Api<DynamicObject> =
-        Api::all_with(client.clone(), &ApiResource::erase::<SigningIdentity>(&()));
+    let identities = untyped::<SigningIdentity>(client, None);
     let identities = find("list the signing identities", identities.list(&ListParams::default())).await?;
     let begun = identities.into_iter().flatten().filter(|identity| identity.data["status"].is_object());
     let mut groups: Vec<_> = begun
@@ -45,10 +39,10 @@ pub async fn list_groups_with_record(client: &Client, namespaces: &[String]) -> 
 
 /// Their records are at an arbiter, and their status says that there is one.
 async fn list_groups_with_sites(client: &Client, namespaces: &[String]) -> Result<Vec<Key>, Failed> {
-    let everywhere =
-        namespaces.is_empty().then(|| Api::all_with(client.clone(), &ApiResource::erase::<FailoverGroup>(&())));
+    let everywhere = namespaces.is_empty().then_some(None);
     let mut found = Vec::new();
-    for api in everywhere.into_iter().chain(namespaces.iter().map(|namespace| groups(client, namespace))) {
+    for namespace in everywhere.into_iter().chain(namespaces.iter().map(Some)) {
+        let api = untyped::<FailoverGroup>(client, namespace.map(String::as_str));
         for DynamicObject { metadata, data, .. } in
             find("list the failover groups", api.list(&ListParams::default())).await?.into_iter().flatten()
         {
@@ -70,7 +64,8 @@ pub struct LiveGroup {
 
 /// `None` if it does not exist, or its network belongs to another installation.
 pub async fn read_own_group(client: &Client, installation: &str, key: &Key) -> Result<Option<LiveGroup>, Failed> {
-    let found = find("read the failover group", groups(client, &key.namespace).get(&key.name)).await?;
+    let groups = untyped::<FailoverGroup>(client, Some(&key.namespace));
+    let found = find("read the failover group", groups.get(&key.name)).await?;
     let Some(DynamicObject { metadata, data, .. }) = found else { return Ok(None) };
     let owner = ledger::get(client, text(&data["spec"]["network"])).await?.installation;
     let conditions = items(&data["status"]["conditions"]).cloned().flat_map(serde_json::from_value).collect();
@@ -86,7 +81,7 @@ pub async fn write_conditions(
     let change =
         json!({"metadata": {"resourceVersion": group.resource_version}, "status": {"conditions": conditions}});
     let (params, change) = (patching("mainstay-uninstall"), Patch::Merge(change));
-    let groups = groups(client, group.namespace.as_deref().unwrap_or_default());
+    let groups = untyped::<FailoverGroup>(client, group.namespace.as_deref());
     let request = groups.patch_status(group.name.as_deref().unwrap_or_default(), &params, &change);
     call("write the status of the failover group", Verb::Write, request).await.map(drop)
 }

@@ -2,9 +2,8 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{
-    Api, Client,
-    api::{DynamicObject, Patch, PatchParams},
-    core::ApiResource,
+    Client,
+    api::{DynamicObject, Patch},
 };
 use mainstay_core::signal::Server;
 use mainstay_resources::{NodeRemediation, OrderOutcome, Phase, SigningOrder};
@@ -12,7 +11,7 @@ use serde_json::{Value, json};
 
 use super::{
     Failed, Verb,
-    call::{call, find, posting},
+    call::{call, find, patching, posting, untyped},
     outcome::bounded,
 };
 
@@ -37,7 +36,8 @@ impl Unreadable {
 
 /// Reads a remediation as far as possible; `None` if it does not exist.
 pub async fn read(actuator: &Client, namespace: &str, name: &str) -> Result<Option<Unreadable>, Failed> {
-    let found = find("read a remediation", api(actuator, namespace).get(name)).await?;
+    let found =
+        find("read a remediation", untyped::<NodeRemediation>(actuator, Some(namespace)).get(name)).await?;
     Ok(found.map(|object| {
         let text = |at: &str| object.data.pointer(at).and_then(Value::as_str).unwrap_or_default().to_owned();
         let phase = object.data.pointer("/status/phase").cloned();
@@ -60,14 +60,10 @@ pub async fn fail(actuator: &Client, found: &Unreadable, message: &str) -> Resul
     for (field, value) in ended {
         next.data["status"][field] = value;
     }
-    let api = api(actuator, namespace.as_deref().unwrap_or_default());
+    let api = untyped::<NodeRemediation>(actuator, namespace.as_deref());
     let params = posting("mainstay-remediation");
     let write = api.replace_status(name.as_deref().unwrap_or_default(), &params, &next);
     Ok(call("end a remediation of a later version", Verb::Write, write).await?.metadata)
-}
-
-fn api(actuator: &Client, namespace: &str) -> Api<DynamicObject> {
-    Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<NodeRemediation>(&()))
 }
 
 /// The parts of an unfinished signing order that every version has.
@@ -80,7 +76,7 @@ pub struct OpenOrder {
 
 /// Reads an order as far as possible; `None` if it is finished or does not exist.
 pub async fn open_order(actuator: &Client, namespace: &str, name: &str) -> Result<Option<OpenOrder>, Failed> {
-    let found = find("read a signing order", orders(actuator, namespace).get(name)).await?;
+    let found = find("read a signing order", untyped::<SigningOrder>(actuator, Some(namespace)).get(name)).await?;
     Ok(found.and_then(|DynamicObject { metadata, data, .. }| {
         let outcome = &data["status"]["outcome"];
         let accepted = *outcome == json!(OrderOutcome::Accepted);
@@ -97,12 +93,8 @@ pub async fn refuse_order(actuator: &Client, order: &OpenOrder, reason: &str) ->
         "metadata": {"resourceVersion": resource_version},
         "status": {"outcome": OrderOutcome::Refused, "reason": bounded(reason)},
     }));
-    let api = orders(actuator, namespace.as_deref().unwrap_or_default());
-    let params = PatchParams { field_manager: Some("mainstay-failover".into()), ..PatchParams::default() };
+    let api = untyped::<SigningOrder>(actuator, namespace.as_deref());
+    let params = patching("mainstay-failover");
     let write = api.patch_status(name.as_deref().unwrap_or_default(), &params, &patch);
     call("refuse a signing order of a later version", Verb::Write, write).await.map(drop)
-}
-
-fn orders(actuator: &Client, namespace: &str) -> Api<DynamicObject> {
-    Api::namespaced_with(actuator.clone(), namespace, &ApiResource::erase::<SigningOrder>(&()))
 }
