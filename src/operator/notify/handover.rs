@@ -13,7 +13,7 @@ use std::{
 
 use jiff::{SignedDuration, Timestamp};
 use mainstay_core::signal::text::first_bytes;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{
     sync::{Notify, oneshot},
@@ -45,12 +45,10 @@ pub struct StoredAlert {
     pub notice: Notice,
 }
 
-type Inherited = BTreeMap<String, (StoredAlert, Instant)>;
-
 #[derive(Default)]
 pub(super) struct Handover {
     /// Alerts of a former leader that this one has neither sent nor ended, by key. They are not repeated.
-    inherited: Mutex<Inherited>,
+    pub inherited: Mutex<BTreeMap<String, (StoredAlert, Instant)>>,
     /// Whether another process may lead before this one, and whether its alerts are still to be read.
     is_expected: AtomicBool,
     is_awaited: AtomicBool,
@@ -59,10 +57,6 @@ pub(super) struct Handover {
 }
 
 impl Handover {
-    pub fn inherited(&self) -> MutexGuard<'_, Inherited> {
-        self.inherited.lock()
-    }
-
     pub fn is_expected(&self) -> bool {
         self.is_expected.load(Ordering::Relaxed)
     }
@@ -75,16 +69,17 @@ impl Handover {
 impl Notifier {
     /// The alerts that a sink may show as active.
     pub fn active(&self) -> Vec<StoredAlert> {
-        let standing = self.standing();
+        let standing = self.standing.lock();
         let own = standing.values().map(|alert| {
             let text = first_bytes(&alert.notice.text, STORED_TEXT).to_owned();
             let notice = Notice { text, quote: None, ..Notice::clone(&alert.notice) };
-            let is_pending =
-                |name: &&String| self.sinks.get(*name).is_some_and(|of| !of.has_accepted(&notice.dedupe_key));
+            let is_pending = |name: &&String| {
+                self.sinks.get(*name).is_some_and(|of| !of.read().has_accepted(&notice.dedupe_key))
+            };
             let pending = alert.sinks.iter().filter(is_pending).cloned().collect();
             StoredAlert { owner: alert.owner.clone(), sinks: alert.sinks.clone(), pending, notice }
         });
-        own.chain(self.handover.inherited().values().map(|(alert, _)| alert.clone())).collect()
+        own.chain(self.handover.inherited.lock().values().map(|(alert, _)| alert.clone())).collect()
     }
 
     /// Returns when an alert has begun or ended since the last call.
@@ -94,7 +89,7 @@ impl Notifier {
 
     /// The key and the start of each alert of `owner` that a sink may show as active.
     pub fn list_open(&self, owner: &str) -> Vec<(String, Timestamp)> {
-        let (standing, inherited) = (self.standing(), self.handover.inherited());
+        let (standing, inherited) = (self.standing.lock(), self.handover.inherited.lock());
         let own = standing.values().filter(|alert| alert.owner == owner).map(|alert| &*alert.notice);
         let former = inherited.values().filter(|(alert, _)| alert.owner == owner).map(|(alert, _)| &alert.notice);
         own.chain(former).map(|notice| (notice.dedupe_key.clone(), notice.starts_at)).collect()
@@ -104,7 +99,7 @@ impl Notifier {
     pub fn expect_inheritance(&self) {
         self.handover.is_expected.store(true, Ordering::Relaxed);
         self.handover.is_awaited.store(true, Ordering::Relaxed);
-        self.sinks.values().for_each(|sink| sink.delay_alerts(INHERITED_WITHIN));
+        self.delay_alerts(INHERITED_WITHIN);
     }
 
     pub fn awaits_inheritance(&self) -> bool {
@@ -113,38 +108,43 @@ impl Notifier {
 
     /// Takes over the alerts of a former leader: they are not sent again, and get their end.
     pub fn inherit(&self, alerts: Vec<StoredAlert>) {
-        let mut standing = self.standing();
+        let mut standing = self.standing.lock();
         for alert in alerts {
             let key = alert.notice.dedupe_key.clone();
-            if !self.ended().contains_key(&key) {
-                self.handover.inherited().insert(key.clone(), (alert, Instant::now()));
+            if !self.ended.lock().contains_key(&key) {
+                self.handover.inherited.lock().insert(key.clone(), (alert, Instant::now()));
             }
             if let Some(ActiveAlert { owner, sinks, notice, .. }) = standing.remove(&key) {
                 self.open(&mut standing, &owner, Alert { sinks, notice: Notice::clone(&notice) }, None);
             }
         }
         self.handover.is_awaited.store(false, Ordering::Relaxed);
-        self.sinks.values().for_each(|sink| sink.delay_alerts(Duration::ZERO));
+        self.delay_alerts(Duration::ZERO);
+    }
+
+    fn delay_alerts(&self, delay: Duration) {
+        self.sinks.values().for_each(|sink| sink.change(|outbox, now| outbox.delay_alerts(delay, now)));
     }
 
     /// Continues an inherited alert as if this process had sent it. The former leader may have ended one that began long before.
     pub(super) fn adopt(&self, standing: &mut BTreeMap<String, ActiveAlert>, current: &Notice) {
         let key = &current.dedupe_key;
         let is_same = |alert: &StoredAlert| current.starts_at.duration_since(alert.notice.starts_at) < SAME_START;
-        let Some((alert, _)) = self.handover.inherited().remove(key).filter(|(alert, _)| is_same(alert)) else {
+        let Some((alert, _)) = self.handover.inherited.lock().remove(key).filter(|(alert, _)| is_same(alert))
+        else {
             return;
         };
         let StoredAlert { owner, sinks, pending, notice } = alert;
         let notice = Arc::new(notice);
         for (name, sink) in self.sinks.iter().filter(|(name, _)| sinks.contains(name)) {
-            sink.adopt(&notice, !pending.contains(name));
+            sink.change(|outbox, now| outbox.adopt(&notice, !pending.contains(name), now));
         }
         standing.insert(key.to_owned(), ActiveAlert { owner, sinks, notice, recovery: None });
     }
 
     /// During an uninstall every alert ends and none begins, because no process would end it later.
     pub fn set_uninstalling(&self, uninstalling: bool, at: Timestamp) {
-        let mut standing = self.standing();
+        let mut standing = self.standing.lock();
         self.handover.uninstalling.store(uninstalling, Ordering::Relaxed);
         if uninstalling {
             for alert in std::mem::take(&mut *standing).into_values() {
@@ -156,7 +156,7 @@ impl Notifier {
 
     /// Sends a page that an uninstall does not end. It is not repeated.
     pub fn send_lasting(&self, page: Alert) -> oneshot::Receiver<Delivery> {
-        self.ended().remove(&page.notice.dedupe_key);
+        self.ended.lock().remove(&page.notice.dedupe_key);
         self.send_within(&page.sinks, page.notice, (LASTS_FOR, GIVE_UP_AFTER))
     }
 
@@ -166,13 +166,18 @@ impl Notifier {
         self.sync(&owner, Vec::new(), vec![page], |_| false, at);
     }
 
+    /// Sends the end of an alert that another process has sent.
+    pub(super) fn end_of_another(&self, sinks: &[String], notice: Notice, at: Timestamp) {
+        let notice = Arc::new(notice);
+        self.each(sinks, |sink| sink.change(|outbox, now| outbox.end_of_another(&notice, at, now)));
+    }
+
     /// `is_over` also gets the time since the alert was inherited.
     pub(super) fn end_inherited(&self, at: Timestamp, is_over: impl Fn(&StoredAlert, Duration) -> bool) {
-        self.handover.inherited().retain(|_, (alert, since)| {
+        self.handover.inherited.lock().retain(|_, (alert, since)| {
             let ends = is_over(alert, since.elapsed());
             if ends {
-                let notice = Arc::new(alert.notice.clone());
-                self.each(&alert.sinks, |mailbox| mailbox.end_of_another(&notice, at));
+                self.end_of_another(&alert.sinks, alert.notice.clone(), at);
             }
             !ends
         });

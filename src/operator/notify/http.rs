@@ -74,7 +74,7 @@ pub(super) struct HttpSinkClient {
     targets: Vec<Target>,
     body: Body,
     dashboard: Option<Url>,
-    timeout: Duration,
+    pub(super) timeout: Duration,
     environment: Environment,
 }
 
@@ -107,17 +107,8 @@ enum Address {
 
 impl HttpSinkClient {
     pub(super) fn new(
-        sink: &NamedSink,
-        dashboard: Option<&Url>,
-        environment: &Environment,
-    ) -> Result<Self, SinkClientError> {
-        Self::within(sink, dashboard, TIMEOUT, environment)
-    }
-
-    pub(super) fn within(
         NamedSink { sink, proxy, .. }: &NamedSink,
         dashboard: Option<&Url>,
-        timeout: Duration,
         environment: &Environment,
     ) -> Result<Self, SinkClientError> {
         let target = |address, access: &Access, replicas| Target {
@@ -131,7 +122,7 @@ impl HttpSinkClient {
         };
         let one = |address, access: &Access, plain| {
             let access = Access { proxy: proxy.clone(), ..access.clone() };
-            Ok(target(address, &access, Replicas::one(plain, &access, timeout)?))
+            Ok(target(address, &access, Replicas::one(plain, &access)?))
         };
         let none = Access::default();
         let is_plain = |url: &Url| url.scheme() == "http";
@@ -149,7 +140,7 @@ impl HttpSinkClient {
                     if proxy.is_some() {
                         return one(address, &of.access, is_plain(&of.url));
                     }
-                    Ok(target(address, &of.access, Replicas::all(of, timeout)?))
+                    Ok(target(address, &of.access, Replicas::all(of)?))
                 };
                 let severities = severities.clone();
                 let body = move |posts: &[PendingNotice], moment: &Moment<'_>| {
@@ -178,7 +169,8 @@ impl HttpSinkClient {
                 (vec![target], Box::new(services::pagerduty))
             }
         };
-        Ok(Self { targets, body, dashboard: dashboard.cloned(), timeout, environment: environment.clone() })
+        let dashboard = dashboard.cloned();
+        Ok(Self { targets, body, dashboard, timeout: TIMEOUT, environment: environment.clone() })
     }
 }
 
@@ -260,7 +252,7 @@ impl Target {
             chat: Some(self.chat.load(Ordering::Relaxed)).filter(|chat| *chat != 0),
         };
         let body = (of.body)(posts, &moment).to_string();
-        let clients = match self.replicas.clients(&of.environment.transport).await {
+        let clients = match self.replicas.clients(&of.environment.transport, of.timeout).await {
             Ok(clients) => clients,
             Err(why) => return later(why),
         };
@@ -410,11 +402,6 @@ async fn words(mut answer: Response) -> String {
 }
 
 fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut source = error.source();
-    while let Some(cause) = source {
-        text = format!("{text}: {cause}");
-        source = cause.source();
-    }
-    text
+    let causes = std::iter::successors(error.source(), |&cause| cause.source());
+    causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

@@ -14,13 +14,13 @@ use std::{
 use jiff::Timestamp;
 use mainstay_core::{cause::Cause, signal::text::first_bytes};
 use mainstay_net::Environment;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
 use crate::{
     config::{Config, Messages, NamedSink},
-    server::{Metrics, NoticeResult},
+    server::Metrics,
 };
 
 mod handover;
@@ -107,23 +107,14 @@ pub struct Alert {
 #[derive(Clone)]
 pub struct Notifier {
     sinks: Arc<BTreeMap<String, sink::OutboxHandle>>,
-    /// The notices that each sink gets.
-    selections: Arc<BTreeMap<String, Selection>>,
+    /// Their configuration, which selects the notices that each gets.
+    selections: Arc<BTreeMap<String, NamedSink>>,
     standing: Arc<Mutex<BTreeMap<String, ActiveAlert>>>,
     /// Alerts that this process has ended, with their owners: an outdated cache may still show them as active.
     ended: Arc<Mutex<BTreeMap<String, String>>>,
     handover: Arc<handover::Handover>,
     metrics: Metrics,
     environment: Environment,
-}
-
-/// The notices that a sink gets.
-struct Selection {
-    /// The namespaces that it serves; `None`: all.
-    namespaces: Option<Vec<String>>,
-    min_severity: Severity,
-    can_wait: Option<bool>,
-    messages: Messages,
 }
 
 /// An alert that has not ended.
@@ -150,30 +141,17 @@ impl Notice {
 impl Notifier {
     /// Opens one outbox per sink. Must be called within a tokio runtime.
     pub fn new(config: &Config, metrics: Metrics, environment: &Environment) -> Result<Self, SinkClientError> {
-        let (mut open, mut selections) = (BTreeMap::new(), BTreeMap::new());
+        let mut open = BTreeMap::new();
         for (name, named) in &config.sinks {
-            let NamedSink { sink, namespaces, min_severity, .. } = named;
-            let selection = Selection {
-                namespaces: namespaces.clone(),
-                min_severity: *min_severity,
-                can_wait: named.can_wait,
-                messages: named.messages,
-            };
-            selections.insert(name.clone(), selection);
             let client = http::HttpSinkClient::new(named, config.dashboard_url.as_ref(), environment)?;
-            let (kind, pacing) = (pacing::kind(sink), pacing::pacing(named));
-            open.insert(
-                name.clone(),
-                sink::OutboxHandle::open(name, kind, pacing, client, &metrics, environment)
-                    .with_quotes(named.logs),
-            );
+            let outbox = outbox::Outbox::new(name, pacing::of(named), &metrics);
+            open.insert(name.clone(), sink::OutboxHandle::open(outbox, client, named.logs, environment));
         }
-        let (standing, ended) = (Arc::default(), Arc::default());
         Ok(Self {
             sinks: Arc::new(open),
-            selections: Arc::new(selections),
-            standing,
-            ended,
+            selections: Arc::new(config.sinks.clone()),
+            standing: Arc::default(),
+            ended: Arc::default(),
             handover: Arc::default(),
             metrics,
             environment: environment.clone(),
@@ -225,14 +203,14 @@ impl Notifier {
     #[must_use = "await it for the result, or drop it"]
     pub fn fire(&self, owner: &str, alert: Alert) -> oneshot::Receiver<Delivery> {
         let (receipt, delivery) = Receipt::new();
-        self.open(&mut self.standing(), owner, alert, Some(&receipt));
+        self.open(&mut self.standing.lock(), owner, alert, Some(&receipt));
         delivery
     }
 
     /// Ends one alert and notifies the sinks that may have received it.
     pub fn end(&self, key: &str, at: Timestamp) {
         self.end_inherited(at, |alert, _| alert.notice.dedupe_key == key);
-        if let Some(ended) = self.standing().remove(key) {
+        if let Some(ended) = self.standing.lock().remove(key) {
             self.close(&ended, &ended.sinks, at);
         }
     }
@@ -247,33 +225,34 @@ impl Notifier {
         keep: impl Fn(&str) -> bool,
         at: Timestamp,
     ) {
-        let mut standing = self.standing();
+        let mut standing = self.standing.lock();
         let ended = standing.iter().filter(|(key, known)| {
             known.owner == owner && !keep(key) && !firing.iter().any(|alert| alert.notice.dedupe_key == **key)
         });
         let ended: Vec<_> = ended.map(|(key, _)| key.clone()).collect();
         // The list of the former leader may still have what has been ended here.
         if !self.awaits_inheritance() {
-            self.ended().retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
+            self.ended
+                .lock()
+                .retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
         }
         for Alert { sinks, notice } in over {
             let goes_on = firing.iter().any(|alert| alert.notice.dedupe_key == notice.dedupe_key);
             if goes_on || keep(&notice.dedupe_key) || standing.contains_key(&notice.dedupe_key) {
                 continue;
             }
-            if let btree_map::Entry::Vacant(new) = self.ended().entry(notice.dedupe_key.clone()) {
+            if let btree_map::Entry::Vacant(new) = self.ended.lock().entry(notice.dedupe_key.clone()) {
                 new.insert(owner.to_owned());
                 // The former leader has stored whether it could wait, and so which sinks have it.
-                let inherited = self.handover.inherited().remove(&notice.dedupe_key);
+                let inherited = self.handover.inherited.lock().remove(&notice.dedupe_key);
                 let sinks = inherited.map_or_else(|| self.permitted(&sinks, &notice), |(alert, _)| alert.sinks);
-                let notice = Arc::new(notice.bounded());
-                self.each(&sinks, |mailbox| mailbox.end_of_another(&notice, at));
+                self.end_of_another(&sinks, notice.bounded(), at);
             }
         }
         for key in ended {
             if let Some(ended) = standing.remove(&key) {
                 self.close(&ended, &ended.sinks, at);
-                self.ended().insert(key, owner.to_owned());
+                self.ended.lock().insert(key, owner.to_owned());
             }
         }
         for alert in firing {
@@ -288,15 +267,15 @@ impl Notifier {
     pub fn end_all(&self, owner: &str, at: Timestamp) {
         self.sync(owner, Vec::new(), Vec::new(), |_| false, at);
         self.end_inherited(at, |alert, _| alert.owner == owner);
-        self.ended().retain(|_, of| of != owner);
+        self.ended.lock().retain(|_, of| of != owner);
     }
 
     /// Stops repeating alerts without ending them, because another replica leads and handles them.
     pub fn hand_over(&self) {
-        self.standing().clear();
-        self.ended().clear();
-        self.handover.inherited().clear();
-        self.sinks.values().for_each(sink::OutboxHandle::forget_alerts);
+        self.standing.lock().clear();
+        self.ended.lock().clear();
+        self.handover.inherited.lock().clear();
+        self.sinks.values().for_each(|sink| sink.change(|outbox, _| outbox.forget_alerts()));
         if self.handover.is_expected() {
             self.expect_inheritance();
         }
@@ -304,7 +283,7 @@ impl Notifier {
 
     /// Waits until the sinks have accepted all notices. The caller sets a timeout.
     pub async fn idle(&self) {
-        while self.sinks.values().any(sink::OutboxHandle::owes) {
+        while self.sinks.values().any(|sink| sink.read().owes()) {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
@@ -318,7 +297,9 @@ impl Notifier {
         let (receipt, delivery) = Receipt::new();
         let names = self.permitted(names, &notice);
         let notice = Arc::new(notice.bounded());
-        self.addressed(&names, &receipt, |mailbox| mailbox.message(&notice, lasts, &receipt));
+        self.addressed(&names, &receipt, |sink| {
+            sink.put(|outbox, now| outbox.message(&notice, lasts, &receipt, now))
+        });
         delivery
     }
 
@@ -351,7 +332,7 @@ impl Notifier {
             let left: Vec<_> = known.sinks.iter().filter(|name| !sinks.contains(name)).cloned().collect();
             self.close(known, &left, self.environment.timestamp());
         }
-        self.ended().remove(&notice.dedupe_key);
+        self.ended.lock().remove(&notice.dedupe_key);
 
         let notice = Arc::new(notice.bounded());
         let now = ActiveAlert {
@@ -371,10 +352,6 @@ impl Notifier {
                 mailbox.fire(&notice, None);
             }),
         }
-    }
-
-    fn ended(&self) -> MutexGuard<'_, BTreeMap<String, String>> {
-        self.ended.lock()
     }
 
     fn close(&self, alert: &ActiveAlert, names: &[String], at: Timestamp) {
@@ -400,10 +377,6 @@ impl Notifier {
             }
         }
     }
-
-    fn standing(&self) -> MutexGuard<'_, BTreeMap<String, ActiveAlert>> {
-        self.standing.lock()
-    }
 }
 
 /// Sends one alert and its end to a sink, each in one attempt. Returns why it was not accepted.
@@ -426,10 +399,6 @@ pub async fn test(config: &Config, sink: &NamedSink, notice: Notice) -> Result<(
         }
     }
     Ok(())
-}
-
-fn count(metrics: &Metrics, sink_kind: &'static str, result: &'static str) {
-    metrics.notices.get_or_create(&NoticeResult { sink_kind, result }).inc();
 }
 
 #[cfg(test)]

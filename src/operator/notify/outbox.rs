@@ -6,9 +6,11 @@
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use jiff::Timestamp;
+use prometheus_client::metrics::counter::Counter;
 use tokio::time::Instant;
 
 use super::{Delivery, Notice, Receipt, State};
+use crate::server::{Metrics, NoticeResult};
 
 /// Maximum number of notices per sink, each up to about 5 kB; further ones are rejected at once.
 pub(super) const MOST: usize = 4096;
@@ -22,6 +24,8 @@ const LONGEST_WAIT: Duration = Duration::from_secs(60);
 /// Delivery rules of a kind of sink.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pacing {
+    /// The name of the kind, as a metric label.
+    pub(super) kind: &'static str,
     /// Interval between deliveries of an active alert.
     pub(super) repeat: Duration,
     /// After so long without another delivery, the receiver may consider an alert resolved.
@@ -55,12 +59,6 @@ pub(super) enum Outcome {
     Later { why: String, not_before: Option<Duration>, arrived: bool },
     /// The sink will never accept this content.
     Refused { why: String },
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Counted {
-    Delivered,
-    GaveUp,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -114,6 +112,9 @@ pub(super) struct Outbox {
     /// How long a new alert waits before its first delivery.
     delay: Duration,
     revisions: u64,
+    delivered: Counter,
+    gave_up: Counter,
+    pub(super) queue_full: Counter,
 }
 
 impl PendingNotice {
@@ -142,7 +143,10 @@ impl Item {
 }
 
 impl Outbox {
-    pub(super) fn new(name: &str, pacing: Pacing) -> Self {
+    pub(super) fn new(name: &str, pacing: Pacing, metrics: &Metrics) -> Self {
+        // They begin at 0, so that the first failure is an increase.
+        let counter =
+            |result| metrics.notices.get_or_create_owned(&NoticeResult { sink_kind: pacing.kind, result });
         Self {
             name: name.to_owned(),
             pacing,
@@ -150,6 +154,9 @@ impl Outbox {
             quiet_until: None,
             delay: Duration::ZERO,
             revisions: 0,
+            delivered: counter("delivered"),
+            gave_up: counter("gave_up"),
+            queue_full: counter("queue_full"),
         }
     }
 
@@ -318,31 +325,22 @@ impl Outbox {
     }
 
     /// Gives up notices that were not accepted in time. An active alert is still retried.
-    pub(super) fn expire(&mut self, now: Instant) -> Vec<Counted> {
-        let mut counted = Vec::new();
+    pub(super) fn expire(&mut self, now: Instant) {
         let name = &self.name;
         self.items.retain(|key, item| {
             if item.accepted || item.give_up_at > now {
                 return true;
             }
-            counted.push(Counted::GaveUp);
+            self.gave_up.inc();
             tracing::warn!(sink = %name, %key, why = %item.why, "gave up delivering a notice");
             item.fail(name);
             item.give_up_at = now + GIVE_UP_AFTER;
             item.kind == Kind::ActiveAlert
         });
-        counted
     }
 
     /// Applies the result of a request.
-    pub(super) fn answered(
-        &mut self,
-        posts: &[PendingNotice],
-        outcome: &Outcome,
-        now: Instant,
-        dice: u64,
-    ) -> Vec<Counted> {
-        let mut counted = Vec::new();
+    pub(super) fn answered(&mut self, posts: &[PendingNotice], outcome: &Outcome, now: Instant, dice: u64) {
         let wanted = match outcome {
             // No notice waits longer than this, so longer delays are cut.
             Outcome::Later { not_before: Some(quiet), .. } => (*quiet).min(GIVE_UP_AFTER),
@@ -362,7 +360,7 @@ impl Outbox {
                 Outcome::Delivered => {
                     item.receiver = Receiver::Knows;
                     if !std::mem::replace(&mut item.accepted, true) {
-                        counted.push(Counted::Delivered);
+                        self.delivered.inc();
                     }
                     (item.tries, item.alone) = (0, false);
                     item.answer();
@@ -389,7 +387,7 @@ impl Outbox {
                     true
                 }
                 Outcome::Refused { why } => {
-                    counted.push(Counted::GaveUp);
+                    self.gave_up.inc();
                     tracing::warn!(sink = %self.name, %key, %why, "a sink rejected a notice");
                     item.why.clone_from(why);
                     item.fail(&self.name);
@@ -402,7 +400,6 @@ impl Outbox {
                 self.items.remove(key);
             }
         }
-        counted
     }
 }
 

@@ -9,6 +9,7 @@ use crate::config::{NamedSink, Sink};
 /// `rules/alerting.go`, `resolvedRetention` and `ResendDelay`). The end is repeated for five minutes, for replicas that were
 /// unreachable (Alertmanager 0.34, `docs/alerts_api.md`).
 const ALERTMANAGER: Pacing = Pacing {
+    kind: "alertmanager",
     repeat: Duration::from_secs(60),
     expires_after: Duration::from_secs(240),
     deduplicates: true,
@@ -19,6 +20,7 @@ const ALERTMANAGER: Pacing = Pacing {
 /// A webhook often notifies people directly, so an alert is repeated only as often as Alertmanager's default
 /// `repeat_interval`.
 const WEBHOOK: Pacing = Pacing {
+    kind: "webhook",
     repeat: Duration::from_hours(4),
     expires_after: Duration::from_hours(12),
     deduplicates: false,
@@ -27,27 +29,15 @@ const WEBHOOK: Pacing = Pacing {
     spacing: Duration::ZERO,
 };
 /// Slack allows one message a second in a channel.
-const SLACK: Pacing = Pacing { batch: 10, spacing: Duration::from_secs(1), ..WEBHOOK };
+const SLACK: Pacing = Pacing { kind: "slack", batch: 10, spacing: Duration::from_secs(1), ..WEBHOOK };
 /// Discord allows 30 messages a minute in a channel.
-const DISCORD: Pacing = Pacing { batch: 5, spacing: Duration::from_secs(2), ..WEBHOOK };
+const DISCORD: Pacing = Pacing { kind: "discord", batch: 5, spacing: Duration::from_secs(2), ..WEBHOOK };
 /// Telegram allows a bot 20 messages a minute in a group.
-const TELEGRAM: Pacing = Pacing { batch: 5, spacing: Duration::from_secs(3), ..WEBHOOK };
+const TELEGRAM: Pacing = Pacing { kind: "telegram", batch: 5, spacing: Duration::from_secs(3), ..WEBHOOK };
 /// `PagerDuty` publishes no number, only 429 with the request to wait.
-const PAGERDUTY: Pacing = Pacing { spacing: Duration::from_millis(500), ..WEBHOOK };
+const PAGERDUTY: Pacing = Pacing { kind: "pagerduty", spacing: Duration::from_millis(500), ..WEBHOOK };
 
-/// The kind of a sink, as a metric label.
-pub(super) const fn kind(sink: &Sink) -> &'static str {
-    match sink {
-        Sink::Webhook(_) | Sink::SecretWebhook(..) => "webhook",
-        Sink::Alertmanager { .. } => "alertmanager",
-        Sink::Slack(_) => "slack",
-        Sink::Discord(_) => "discord",
-        Sink::Telegram(_) => "telegram",
-        Sink::PagerDuty { .. } => "pagerduty",
-    }
-}
-
-pub(super) fn pacing(sink: &NamedSink) -> Pacing {
+pub(super) fn of(sink: &NamedSink) -> Pacing {
     let pacing = match sink.sink {
         Sink::Webhook(_) | Sink::SecretWebhook(..) => WEBHOOK,
         Sink::Alertmanager { .. } => ALERTMANAGER,

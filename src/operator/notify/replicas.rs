@@ -23,7 +23,6 @@ pub(super) struct Replicas {
     /// The name whose addresses are all reached.
     all: Option<Url>,
     access: Access,
-    timeout: Duration,
     /// Resolves the name at each new connection.
     plain: Client,
     /// One client per address if each must be reached; kept for its open connections.
@@ -32,15 +31,15 @@ pub(super) struct Replicas {
 
 impl Replicas {
     /// One request to any address of the name.
-    pub(super) fn one(plain: bool, access: &Access, timeout: Duration) -> Result<Self, SinkClientError> {
+    pub(super) fn one(plain: bool, access: &Access) -> Result<Self, SinkClientError> {
         let any = client(plain, access, |plain| plain)?;
-        Ok(Self { all: None, access: access.clone(), timeout, plain: any, each: None })
+        Ok(Self { all: None, access: access.clone(), plain: any, each: None })
     }
 
     /// One request to every address of the name.
-    pub(super) fn all(of: &Endpoint, timeout: Duration) -> Result<Self, SinkClientError> {
+    pub(super) fn all(of: &Endpoint) -> Result<Self, SinkClientError> {
         let url = &of.url;
-        let one = Self::one(url.scheme() == "http", &of.access, timeout)?;
+        let one = Self::one(url.scheme() == "http", &of.access)?;
         let is_name = url.host_str().is_some_and(|host| host.trim_matches(['[', ']']).parse::<IpAddr>().is_err());
         Ok(Self { all: Some(url.clone()), each: is_name.then(Mutex::default), ..one })
     }
@@ -51,13 +50,13 @@ impl Replicas {
     }
 
     /// A client for each current address of the name.
-    pub(super) async fn clients(&self, transport: &Transport) -> Result<Vec<Client>, String> {
+    pub(super) async fn clients(&self, transport: &Transport, timeout: Duration) -> Result<Vec<Client>, String> {
         let (Some(each), Some(url), Transport::Sockets) = (&self.each, &self.all, transport) else {
             return Ok(vec![self.plain.clone()]);
         };
         let host = url.host_str().unwrap_or_default();
         let port = url.port_or_known_default().unwrap_or(80);
-        let found = tokio::time::timeout(self.timeout, tokio::net::lookup_host((host, port))).await;
+        let found = tokio::time::timeout(timeout, tokio::net::lookup_host((host, port))).await;
         let found = match found {
             Ok(Ok(found)) => found.map(|address| address.ip()).take(MOST),
             Ok(Err(error)) => return Err(format!("failed to resolve {host}: {error}")),

@@ -11,7 +11,7 @@ use reqwest::Url;
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
-use super::{Notice, Severity, State, outbox::PendingNotice};
+use super::{Notice, Severity, State, http::below, outbox::PendingNotice};
 
 /// Slack: the text of a section.
 const SLACK_SECTION: usize = 3000;
@@ -38,16 +38,14 @@ pub(super) struct Moment<'a> {
 
 /// The page of the dashboard about a notice.
 pub(super) fn link(dashboard: Option<&Url>, notice: &Notice) -> Option<String> {
-    let mut url = dashboard?.clone();
+    let dashboard = dashboard?;
     let label = |name| notice.labels.get(name).filter(|value| !value.is_empty()).map(String::as_str);
     let path = match (label("namespace"), label("policy"), label("pod"), label("network")) {
         (Some(namespace), Some(policy), Some(pod), _) => vec!["targets", namespace, policy, pod],
         (.., Some(network)) => vec!["networks", network],
         _ => Vec::new(),
     };
-    // Cannot fail for http and https addresses.
-    url.path_segments_mut().ok()?.pop_if_empty().extend(path);
-    Some(url.into())
+    Some(below(dashboard, &path).into())
 }
 
 /// At most so many UTF-16 units. The middle is left out, because the end says what to do, and where.

@@ -11,10 +11,9 @@ use tokio::{
 };
 
 use super::{
-    Notice, Receipt, count,
-    outbox::{Counted, Outbox, Outcome, Pacing, PendingNotice},
+    Notice, Receipt,
+    outbox::{Outbox, Outcome, PendingNotice},
 };
-use crate::server::{Metrics, NoticeResult};
 
 /// Sends requests to one sink.
 pub(super) trait SinkClient: Send + Sync + 'static {
@@ -24,8 +23,6 @@ pub(super) trait SinkClient: Send + Sync + 'static {
 
 /// Access to the outbox of one sink.
 pub(super) struct OutboxHandle {
-    kind: &'static str,
-    metrics: Metrics,
     shared: Arc<Shared>,
     wants_quotes: bool,
 }
@@ -35,32 +32,16 @@ struct Shared {
     changed: Notify,
 }
 
-impl Shared {
-    fn outbox(&self) -> MutexGuard<'_, Outbox> {
-        self.outbox.lock()
-    }
-}
-
 impl OutboxHandle {
     pub(super) fn open(
-        name: &str,
-        kind: &'static str,
-        pacing: Pacing,
+        outbox: Outbox,
         client: impl SinkClient,
-        metrics: &Metrics,
+        wants_quotes: bool,
         environment: &Environment,
     ) -> Self {
-        let shared = Arc::new(Shared { outbox: Mutex::new(Outbox::new(name, pacing)), changed: Notify::new() });
-        // Begin at 0, so that the first failure is an increase.
-        for result in ["delivered", "gave_up", "queue_full"] {
-            drop(metrics.notices.get_or_create(&NoticeResult { sink_kind: kind, result }));
-        }
-        tokio::spawn(run(Arc::clone(&shared), kind, client, metrics.clone(), environment.clone()));
-        Self { kind, metrics: metrics.clone(), shared, wants_quotes: false }
-    }
-
-    pub(super) fn with_quotes(self, wants_quotes: bool) -> Self {
-        Self { wants_quotes, ..self }
+        let shared = Arc::new(Shared { outbox: Mutex::new(outbox), changed: Notify::new() });
+        tokio::spawn(run(Arc::clone(&shared), client, environment.clone()));
+        Self { shared, wants_quotes }
     }
 
     /// The only place where a quote becomes a part of what is sent.
@@ -75,16 +56,6 @@ impl OutboxHandle {
     }
 
     /// Returns whether the outbox had room.
-    pub(super) fn message(
-        &self,
-        notice: &Arc<Notice>,
-        lasts: (Duration, Duration),
-        receipt: &Arc<Receipt>,
-    ) -> bool {
-        self.put(|outbox, now| outbox.message(notice, lasts, receipt, now))
-    }
-
-    /// Returns whether the outbox had room.
     pub(super) fn fire(&self, notice: &Arc<Notice>, receipt: Option<(&Arc<Receipt>, Duration)>) -> bool {
         self.put(|outbox, now| outbox.fire(&self.add_quote(notice), receipt, now))
     }
@@ -93,65 +64,33 @@ impl OutboxHandle {
         self.change(|outbox, now| outbox.end(&self.add_quote(notice), at, now));
     }
 
-    pub(super) fn adopt(&self, notice: &Arc<Notice>, was_accepted: bool) {
-        self.change(|outbox, now| outbox.adopt(notice, was_accepted, now));
+    /// A change by this guard would not wake the task.
+    pub(super) fn read(&self) -> MutexGuard<'_, Outbox> {
+        self.shared.outbox.lock()
     }
 
-    pub(super) fn delay_alerts(&self, delay: Duration) {
-        self.change(|outbox, now| outbox.delay_alerts(delay, now));
-    }
-
-    pub(super) fn has_accepted(&self, key: &str) -> bool {
-        self.shared.outbox().has_accepted(key)
-    }
-
-    pub(super) fn end_of_another(&self, notice: &Arc<Notice>, at: Timestamp) {
-        self.change(|outbox, now| outbox.end_of_another(notice, at, now));
-    }
-
-    pub(super) fn forget_alerts(&self) {
-        self.change(|outbox, _| outbox.forget_alerts());
-    }
-
-    pub(super) fn owes(&self) -> bool {
-        self.shared.outbox().owes()
-    }
-
-    fn put(&self, put: impl FnOnce(&mut Outbox, Instant) -> bool) -> bool {
+    /// A change that adds a notice, and returns whether the outbox had room.
+    pub(super) fn put(&self, put: impl FnOnce(&mut Outbox, Instant) -> bool) -> bool {
         let taken = self.change(put);
         if !taken {
-            count(&self.metrics, self.kind, "queue_full");
+            self.read().queue_full.inc();
         }
         taken
     }
 
-    fn change<T>(&self, change: impl FnOnce(&mut Outbox, Instant) -> T) -> T {
-        let result = change(&mut self.shared.outbox(), Instant::now());
+    /// Changes the outbox, and wakes its task.
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut Outbox, Instant) -> T) -> T {
+        let result = change(&mut self.shared.outbox.lock(), Instant::now());
         self.shared.changed.notify_one();
         result
     }
 }
 
-async fn run(
-    shared: Arc<Shared>,
-    kind: &'static str,
-    client: impl SinkClient,
-    metrics: Metrics,
-    environment: Environment,
-) {
-    let tally = |counted: Vec<Counted>| {
-        for counted in counted {
-            let result = match counted {
-                Counted::Delivered => "delivered",
-                Counted::GaveUp => "gave_up",
-            };
-            count(&metrics, kind, result);
-        }
-    };
+async fn run(shared: Arc<Shared>, client: impl SinkClient, environment: Environment) {
     loop {
         let (posts, next) = {
-            let (mut outbox, now) = (shared.outbox(), Instant::now());
-            tally(outbox.expire(now));
+            let (mut outbox, now) = (shared.outbox.lock(), Instant::now());
+            outbox.expire(now);
             (outbox.due(now), outbox.next())
         };
         let Some(until) = posts.iter().map(|post| post.until).min() else {
@@ -175,6 +114,6 @@ async fn run(
             arrived: true,
         });
         let now = Instant::now();
-        tally(shared.outbox().answered(&posts, &outcome, now, environment.random()));
+        shared.outbox.lock().answered(&posts, &outcome, now, environment.random());
     }
 }

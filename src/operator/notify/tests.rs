@@ -1,6 +1,7 @@
 //! The request bodies, the outbox with a scripted sink under paused time, and the real client against a loopback server.
 
 use super::*;
+use crate::server::NoticeResult;
 
 mod alerts;
 mod client;

@@ -28,11 +28,8 @@ use super::{
 
 /// The body for a webhook, which gets one notice per request.
 pub(super) fn webhook(posts: &[PendingNotice], moment: &Moment<'_>) -> Value {
-    posts.first().map_or(Value::Null, |post| object(&post.notice, post.state, moment))
-}
-
-fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
-    let Notice { dedupe_key, severity, title, text, cause, incident, labels, starts_at, .. } = notice;
+    let Some(PendingNotice { notice, state, .. }) = posts.first() else { return Value::Null };
+    let Notice { dedupe_key, severity, title, text, cause, incident, labels, starts_at, .. } = &**notice;
     let (state, ends_at) = match state {
         State::Firing { .. } => ("firing", None),
         State::Resolved { at } => ("resolved", Some(at)),
@@ -41,7 +38,7 @@ fn object(notice: &Notice, state: State, moment: &Moment<'_>) -> Value {
         "version": 1,
         "sender": "mainstay",
         "dedupeKey": dedupe_key,
-        "severity": word(*severity),
+        "severity": severity,
         "state": state,
         "title": title,
         "text": text,
@@ -96,7 +93,7 @@ fn alert(notice: &Notice, state: State, now: Timestamp) -> Value {
     // Alertmanager identifies an alert by its labels: the same labels resolve it.
     let mut all: Map<_, _> = labels.iter().map(|(name, value)| (label_name(name), json!(value))).collect();
     all.insert("alertname".into(), json!(alertname));
-    all.insert("severity".into(), json!(word(*severity)));
+    all.insert("severity".into(), json!(severity));
     all.insert("dedupe_key".into(), json!(dedupe_key));
     // Alertmanager rejects an end before the start, which clock skew can cause.
     let starts_at = *starts_at.min(&ends_at);
@@ -119,14 +116,6 @@ fn alert(notice: &Notice, state: State, now: Timestamp) -> Value {
 /// The alerts endpoint of an Alertmanager at `base`.
 pub(super) fn alerts_url(base: &Url) -> Url {
     super::http::below(base, &["api", "v2", "alerts"])
-}
-
-const fn word(severity: Severity) -> &'static str {
-    match severity {
-        Severity::Page => "page",
-        Severity::Notify => "notify",
-        Severity::Heartbeat => "heartbeat",
-    }
 }
 
 /// Alertmanager's label names are `[a-zA-Z_][a-zA-Z0-9_]*`.

@@ -84,10 +84,10 @@ async fn answer(With(server): With<Server>, uri: Uri, headers: HeaderMap, body: 
 
 pub async fn post_to(sink: &Sink, timeout: Duration) -> Outcome {
     let post = PendingNotice::of(page("k"), State::Firing { expires_after: Duration::from_secs(60) });
-    HttpSinkClient::within(&for_all(sink.clone()), None, timeout, &mainstay_net::Environment::system())
-        .unwrap()
-        .post(&[post])
-        .await
+    let mut client =
+        HttpSinkClient::new(&for_all(sink.clone()), None, &mainstay_net::Environment::system()).unwrap();
+    client.timeout = timeout;
+    client.post(&[post]).await
 }
 
 fn why(outcome: Outcome) -> String {

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use crate::{
     notify::{
         Notifier, State,
-        outbox::{Outcome, Pacing, PendingNotice},
+        outbox::{Outbox, Outcome, Pacing, PendingNotice},
         sink::{OutboxHandle, SinkClient},
     },
     server::Metrics,
@@ -66,6 +66,7 @@ impl Script {
 pub fn notifier<const N: usize>(scripts: [(&str, &Script); N]) -> Notifier {
     let metrics = Metrics::default();
     let pacing = Pacing {
+        kind: "webhook",
         repeat: Duration::from_secs(60),
         expires_after: Duration::from_secs(240),
         deduplicates: false,
@@ -74,10 +75,8 @@ pub fn notifier<const N: usize>(scripts: [(&str, &Script); N]) -> Notifier {
         spacing: Duration::ZERO,
     };
     let open = |(name, script): (&str, &Script)| {
-        (
-            name.to_owned(),
-            OutboxHandle::open(name, "webhook", pacing, script.clone(), &metrics, &Environment::system()),
-        )
+        let outbox = Outbox::new(name, pacing, &metrics);
+        (name.to_owned(), OutboxHandle::open(outbox, script.clone(), false, &Environment::system()))
     };
     let sinks: BTreeMap<_, _> = scripts.into_iter().map(open).collect();
     let (selections, standing, ended) = (Arc::default(), Arc::default(), Arc::default());
