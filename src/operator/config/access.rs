@@ -7,12 +7,14 @@ use reqwest::{
     Certificate, Url,
     header::{AUTHORIZATION, HeaderMap, HeaderName, HeaderValue},
 };
+use serde::Deserialize;
 
 /// Maximum length of a credential, and of a file with certificates (bytes).
 const MAX_CREDENTIAL: u64 = 16 * 1024;
 const MAX_CERTIFICATES: u64 = 1024 * 1024;
 
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, rename_all = "camelCase")]
 pub struct Access {
     /// A file whose content becomes the `Authorization` header.
     pub authorization_file: Option<PathBuf>,
@@ -25,6 +27,7 @@ pub struct Access {
     /// Certificate authorities in PEM, trusted in addition to those of the system.
     pub ca_file: Option<PathBuf>,
     /// The proxy of the sink.
+    #[serde(skip)]
     pub proxy: Option<Url>,
 }
 

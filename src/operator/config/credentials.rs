@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
-use http::{HeaderName, header};
+use http::HeaderName;
 use mainstay_core::pod::PodView;
 use mainstay_net::credential::{AllowedRequests, Credential, SecretHeader};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::file::{Problem, absolute, address, named, problem, typed, unquote};
+use super::file::{OWN_HEADERS, Problem, absolute, address_at, at_most, named, problem, typed, unquote};
 
 const MOST: usize = 64;
 
@@ -50,9 +50,7 @@ impl PodBinding {
 
 pub(super) fn read_all(value: Value) -> Result<Vec<NamedCredential>, Problem> {
     let all: BTreeMap<String, Value> = typed("credentials", value)?;
-    if all.len() > MOST {
-        return Err(problem("credentials", format!("too many credentials ({}): write at most {MOST}", all.len())));
-    }
+    at_most(MOST, "credentials", "credentials", all.len())?;
     all.into_iter().map(|(name, value)| read(named("credentials", &name)?, value)).collect()
 }
 
@@ -66,12 +64,10 @@ fn read(name: String, value: Value) -> Result<NamedCredential, Problem> {
     }
     let (url, pods) = match (raw.url, raw.port, raw.namespaces.is_empty()) {
         (Some(url), None, true) if raw.match_labels.is_empty() => {
-            let url = address(&url).map_err(|why| problem(format!("{place}.url"), why))?;
+            let place = &format!("{place}.url");
+            let url = address_at(place, &url)?;
             if url.query().is_some() {
-                return Err(problem(
-                    format!("{place}.url"),
-                    "write it as the Network does, and its query into `urlFile`",
-                ));
+                return Err(problem(place, "write it as the Network does, and its query into `urlFile`"));
             }
             (Some(url), None)
         }
@@ -98,13 +94,7 @@ fn read_headers(place: &str, raw: &RawCredential) -> Result<Vec<SecretHeader>, P
     files.extend(raw.authorization_file.iter().map(|file| ("authorizationFile", "authorization", "", file)));
     files.extend(raw.bearer_token_file.iter().map(|file| ("bearerTokenFile", "authorization", "Bearer ", file)));
     files.extend(raw.header_files.iter().map(|(name, file)| ("headerFiles", name.as_str(), "", file)));
-    let mut taken = vec![
-        header::HOST,
-        header::CONTENT_LENGTH,
-        header::CONTENT_TYPE,
-        header::TRANSFER_ENCODING,
-        header::CONNECTION,
-    ];
+    let mut taken = OWN_HEADERS.map(HeaderName::from_static).to_vec();
     let read = |(field, name, scheme, file): (&str, &str, &'static str, &PathBuf)| {
         absolute(place, field, file)?;
         let free = HeaderName::try_from(name).ok().filter(|name| !taken.contains(name));

@@ -4,7 +4,7 @@ use std::{
     collections::BTreeMap,
     fs::File,
     io::{self, ErrorKind},
-    path::{Path, PathBuf},
+    path::Path,
     time::Duration,
 };
 
@@ -61,15 +61,9 @@ struct RawPrometheus {
 pub(super) const ACCESS_FIELDS: [&str; 5] =
     ["authorizationFile", "bearerTokenFile", "caFile", "headers", "headerFiles"];
 
-#[derive(Default, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
-struct RawAccess {
-    authorization_file: Option<PathBuf>,
-    bearer_token_file: Option<PathBuf>,
-    ca_file: Option<PathBuf>,
-    headers: BTreeMap<String, String>,
-    header_files: BTreeMap<String, PathBuf>,
-}
+/// The headers that Mainstay sets itself.
+pub(super) const OWN_HEADERS: [&str; 5] =
+    ["host", "content-length", "content-type", "transfer-encoding", "connection"];
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
@@ -103,23 +97,19 @@ impl Config {
             .map_err(serde::de::Error::custom)
             .and_then(serde_yaml::Value::deserialize)
             .map_err(not_yaml)?;
-        let understood = match yaml {
-            serde_yaml::Value::Null => Ok(Self::default()),
+        let (place, yaml) = match &yaml {
+            serde_yaml::Value::Null => return Ok(Self::default()),
             // The manual shows it as values of the chart.
             serde_yaml::Value::Mapping(values) if values.len() == 1 && values.contains_key("config") => {
-                serde_json::to_value(&values["config"])
-                    .map_err(|error| problem("config", error.to_string()))
-                    .and_then(config)
+                ("config", &values["config"])
             }
-            yaml => serde_json::to_value(yaml)
-                .map_err(|error| problem("top level", error.to_string()))
-                .and_then(config),
+            yaml => ("top level", yaml),
         };
-        understood.map_err(|Problem { place, problem }| ConfigError::Value {
-            path: path.to_owned(),
-            place,
-            problem,
-        })
+        let invalid = |Problem { place, problem }| ConfigError::Value { path: path.to_owned(), place, problem };
+        serde_json::to_value(yaml)
+            .map_err(|error| problem(place, error.to_string()))
+            .and_then(config)
+            .map_err(invalid)
     }
 }
 
@@ -131,42 +121,30 @@ fn read(path: &Path) -> io::Result<String> {
 }
 
 fn config(value: Value) -> Result<Config, Problem> {
-    let RawConfig {
-        concurrency,
-        sinks,
-        heartbeat,
-        prometheus,
-        dashboard_url,
-        metrics,
-        reference_proxy_url,
-        default_sinks,
-        credentials,
-    } = typed("top level", value)?;
+    let raw: RawConfig = typed("top level", value)?;
     let defaults = Config::default();
-    let sinks = sinks.map_or(Ok(defaults.sinks), sinks::sinks)?;
-    let default_sinks: Vec<String> = default_sinks.map_or(Ok(Vec::new()), |names| typed("defaultSinks", names))?;
+    let sinks = raw.sinks.map_or(Ok(defaults.sinks), sinks::sinks)?;
+    let default_sinks: Vec<String> =
+        raw.default_sinks.map_or(Ok(Vec::new()), |names| typed("defaultSinks", names))?;
     require_sinks("defaultSinks", &default_sinks, &sinks)?;
     if default_sinks.len() > MAX_DEFAULT_SINKS {
         return Err(problem("defaultSinks", format!("write at most {MAX_DEFAULT_SINKS} names")));
     }
     Ok(Config {
         default_sinks,
-        credentials: credentials.map_or(Ok(Vec::new()), super::credentials::read_all)?,
-        concurrency: concurrency.map_or(Ok(defaults.concurrency), self::concurrency)?,
-        heartbeat: heartbeat.map(|value| self::heartbeat(value, &sinks)).transpose()?,
-        prometheus: prometheus.map(self::prometheus).transpose()?,
-        target_metrics: metrics
-            .map(|value| typed::<RawMetrics>("metrics", value))
-            .transpose()?
-            .map_or(defaults.target_metrics, |metrics| metrics.targets),
-        dashboard_url: dashboard_url
-            .map(|url| address(&url).map_err(|why| problem("dashboardUrl", why)))
-            .transpose()?,
-        reference_proxy: reference_proxy_url
-            .map(|url| address(&url).map_err(|why| problem("referenceProxyUrl", why)))
-            .transpose()?,
+        credentials: raw.credentials.map_or(Ok(Vec::new()), super::credentials::read_all)?,
+        concurrency: raw.concurrency.map_or(Ok(defaults.concurrency), concurrency)?,
+        heartbeat: raw.heartbeat.map(|value| heartbeat(value, &sinks)).transpose()?,
+        prometheus: raw.prometheus.map(prometheus).transpose()?,
+        target_metrics: raw.metrics.map_or(Ok(defaults.target_metrics), target_metrics)?,
+        dashboard_url: raw.dashboard_url.map(|url| address_at("dashboardUrl", &url)).transpose()?,
+        reference_proxy: raw.reference_proxy_url.map(|url| address_at("referenceProxyUrl", &url)).transpose()?,
         sinks,
     })
+}
+
+fn target_metrics(value: Value) -> Result<TargetMetrics, Problem> {
+    typed("metrics", value).map(|RawMetrics { targets }| targets)
 }
 
 fn prometheus(value: Value) -> Result<PrometheusServer, Problem> {
@@ -174,10 +152,7 @@ fn prometheus(value: Value) -> Result<PrometheusServer, Problem> {
     let RawPrometheus { url, queries } = typed("prometheus", value)?;
     let server = checked("prometheus", &url, access)?;
     let queries = queries.unwrap_or_default();
-    if queries.len() > MAX_QUERIES {
-        let text = format!("too many queries ({}): write at most {MAX_QUERIES}", queries.len());
-        return Err(problem("prometheus.queries", text));
-    }
+    at_most(MAX_QUERIES, "prometheus.queries", "queries", queries.len())?;
     for (name, text) in &queries {
         named("prometheus.queries", name)?;
         if text.trim().is_empty() || text.len() > MAX_QUERY {
@@ -215,13 +190,10 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
             own.extend(fields.remove_entry(name));
         }
     }
-    let RawAccess { authorization_file, bearer_token_file, ca_file, headers, header_files } =
-        typed(place, Value::Object(own))?;
-    let files = [
-        ("authorizationFile", &authorization_file),
-        ("bearerTokenFile", &bearer_token_file),
-        ("caFile", &ca_file),
-    ];
+    let access: Access = typed(place, Value::Object(own))?;
+    let Access { authorization_file, bearer_token_file, ca_file, headers, header_files, .. } = &access;
+    let files =
+        [("authorizationFile", authorization_file), ("bearerTokenFile", bearer_token_file), ("caFile", ca_file)];
     for (name, file) in files {
         file.as_ref().map_or(Ok(()), |file| absolute(place, name, file))?;
     }
@@ -230,9 +202,7 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
         return Err(problem(place, "write either `authorizationFile` or `bearerTokenFile`"));
     }
     let at = format!("{place}.headers");
-    if headers.len() > MAX_HEADERS {
-        return Err(problem(at, format!("too many headers ({}): write at most {MAX_HEADERS}", headers.len())));
-    }
+    at_most(MAX_HEADERS, &at, "headers", headers.len())?;
     let of_files = header_files.keys().map(|name| (name, ""));
     for (name, value) in headers.iter().map(|(name, value)| (name, value.as_str())).chain(of_files) {
         let shown = name.escape_debug();
@@ -242,16 +212,21 @@ pub(super) fn access(place: &str, mut value: Value) -> Result<(Value, Access), P
                 "write the value of Authorization into a file, and name it in `authorizationFile`",
             ));
         }
-        if ["host", "content-length", "content-type", "transfer-encoding", "connection"]
-            .contains(&name.to_ascii_lowercase().as_str())
-        {
+        if OWN_HEADERS.contains(&name.to_ascii_lowercase().as_str()) {
             return Err(problem(at, format!("`{shown}` is set by Mainstay: leave it out")));
         }
         if HeaderName::try_from(name).is_err() || HeaderValue::try_from(value).is_err() {
             return Err(problem(at, format!("`{shown}` or its value is not valid in an HTTP header")));
         }
     }
-    Ok((value, Access { authorization_file, bearer_token_file, headers, header_files, ca_file, proxy: None }))
+    Ok((value, access))
+}
+
+pub(super) fn at_most(most: usize, place: &str, plural: &str, count: usize) -> Result<(), Problem> {
+    if count > most {
+        return Err(problem(place, format!("too many {plural} ({count}): write at most {most}")));
+    }
+    Ok(())
 }
 
 pub(super) fn absolute(place: &str, name: &str, file: &Path) -> Result<(), Problem> {
@@ -281,9 +256,12 @@ pub fn address(url: &str) -> Result<Url, String> {
     Ok(url)
 }
 
+pub(super) fn address_at(place: &str, url: &str) -> Result<Url, Problem> {
+    address(url).map_err(|why| problem(place, why))
+}
+
 pub(super) fn checked(place: &str, url: &str, access: Access) -> Result<Endpoint, Problem> {
-    let url = address(url).map_err(|why| problem(format!("{place}.url"), why))?;
-    Ok(Endpoint { url, access })
+    Ok(Endpoint { url: address_at(&format!("{place}.url"), url)?, access })
 }
 
 fn heartbeat(value: Value, known: &BTreeMap<String, NamedSink>) -> Result<Heartbeat, Problem> {

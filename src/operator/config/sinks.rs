@@ -2,13 +2,12 @@
 
 use std::{collections::BTreeMap, path::PathBuf, time::Duration};
 
-use reqwest::Url;
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::{
-    Access, Endpoint, Messages, NamedSink, Severity, Sink, Telegram,
-    file::{Problem, absolute, access, address, checked, duration, named, problem, typed},
+    Messages, NamedSink, Severity, Sink, Telegram,
+    file::{Problem, absolute, access, address, address_at, at_most, checked, duration, named, problem, typed},
 };
 
 const MAX_SINKS: usize = 32;
@@ -81,9 +80,7 @@ type Read = fn(&str, Value) -> Result<Sink, Problem>;
 
 pub(super) fn sinks(value: Value) -> Result<BTreeMap<String, NamedSink>, Problem> {
     let raw: BTreeMap<String, Value> = typed("sinks", value)?;
-    if raw.len() > MAX_SINKS {
-        return Err(problem("sinks", format!("too many sinks ({}): write at most {MAX_SINKS}", raw.len())));
-    }
+    at_most(MAX_SINKS, "sinks", "sinks", raw.len())?;
     raw.into_iter().map(|(name, value)| Ok((named("sinks", &name)?, sink(&name, value)?))).collect()
 }
 
@@ -216,17 +213,13 @@ fn telegram(place: &str, mut value: Value) -> Result<Sink, Problem> {
         let text = "write the number of the chat, which is negative for groups, or the @name of a channel";
         return Err(problem(format!("{place}.chat"), text));
     }
-    let url = base(place, url.as_deref(), TELEGRAM)?;
+    let url = address_at(&format!("{place}.url"), url.as_deref().unwrap_or(TELEGRAM))?;
     Ok(Sink::Telegram(Telegram { url, token_file, chat, topic }))
 }
 
 fn pagerduty(place: &str, value: Value) -> Result<Sink, Problem> {
     let RawPagerDuty { routing_key_file, url } = typed(place, value)?;
     absolute(place, "routingKeyFile", &routing_key_file)?;
-    Ok(Sink::PagerDuty { url: base(place, url.as_deref(), PAGERDUTY)?, routing_key_file })
-}
-
-fn base(place: &str, url: Option<&str>, default: &str) -> Result<Url, Problem> {
-    let Endpoint { url, .. } = checked(place, url.unwrap_or(default), Access::default())?;
-    Ok(url)
+    let url = address_at(&format!("{place}.url"), url.as_deref().unwrap_or(PAGERDUTY))?;
+    Ok(Sink::PagerDuty { url, routing_key_file })
 }
