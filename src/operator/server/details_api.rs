@@ -1,10 +1,7 @@
 //! The latest values of the targets of a policy, or of one of them, for `mainstay dashboard`. As for the other replicas, a
 //! caller must know the uid of the policy, and so may read it.
 
-use std::{
-    fmt,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 use axum::{
     extract::{Path, State},
@@ -32,12 +29,6 @@ impl DetailsApi {
         look: impl Fn(String, Option<String>) -> BoxFuture<'static, Option<Value>> + Send + Sync + 'static,
     ) {
         drop(self.0.set(Box::new(look)));
-    }
-}
-
-impl fmt::Debug for DetailsApi {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("DetailsApi").finish_non_exhaustive()
     }
 }
 

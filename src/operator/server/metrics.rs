@@ -8,7 +8,7 @@ use std::{
 
 use parking_lot::Mutex;
 use prometheus_client::{
-    encoding::{EncodeLabelSet, EncodeLabelValue, LabelValueEncoder, text},
+    encoding::{EncodeLabelSet, text},
     metrics::{counter::Counter, family::Family, gauge::Gauge, histogram::Histogram},
     registry::{Metric, Registry},
 };
@@ -54,6 +54,7 @@ labels! {
     CacheKind { kind }
     /// The clock that differs from the API servers' time.
     Clock { clock }
+    StageLabel { stage }
 }
 
 /// The stage of a recovery; each is measured from the breach.
@@ -64,11 +65,6 @@ pub enum Stage {
     Acted,
     /// The target is healthy again.
     Healthy,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct StageLabel {
-    pub stage: Stage,
 }
 
 type Heal = Family<StageLabel, Histogram, fn() -> Histogram>;
@@ -97,88 +93,66 @@ pub struct Metrics {
     pub heartbeat_period: Real,
     pub oldest_reconcile: Real,
     pub signal_history: Real,
-    pub heal: Heal,
+    heal: Heal,
     inner: Arc<Inner>,
 }
 
-struct Registered {
+struct Inner {
     registry: Registry,
     /// A registry does not show a family before its first sample.
     names: Vec<String>,
-}
-
-struct Inner {
-    registered: Registered,
     refresh: Mutex<Vec<Refresh>>,
     fleet: OnceLock<Fleet>,
 }
 
-impl EncodeLabelValue for Stage {
-    fn encode(&self, encoder: &mut LabelValueEncoder<'_>) -> fmt::Result {
-        let word = match self {
-            Self::Detected => "detected",
-            Self::Acted => "acted",
-            Self::Healthy => "healthy",
-        };
-        EncodeLabelValue::encode(&word, encoder)
+impl Inner {
+    fn add<M: Metric + Clone + Default>(&mut self, name: &str, help: &str) -> M {
+        self.register(name, help, M::default())
+    }
+
+    fn register<M: Metric + Clone>(&mut self, name: &str, help: &str, metric: M) -> M {
+        self.registry.register(name, help, metric.clone());
+        self.names.push(format!("mainstay_{name}"));
+        metric
     }
 }
 
 impl Default for Metrics {
     fn default() -> Self {
-        let mut all = Registered { registry: Registry::with_prefix("mainstay"), names: Vec::new() };
-        let r = &mut all;
+        let registry = Registry::with_prefix("mainstay");
+        let mut all = Inner { registry, names: Vec::new(), refresh: Mutex::default(), fleet: OnceLock::new() };
         Self {
-            health_transitions: counted(r, "verdict_transitions", "Health state changes, by new state"),
-            refusals: counted(r, "refusals", "Remediation steps that a guard blocked"),
-            remediations: counted(r, "remediations", "Finished remediations, by action and result"),
-            incidents: counted(
-                r,
-                "incidents",
-                "Incidents by cause and outcome, counted three minutes after their end",
-            ),
-            pages_avoided: counted(
-                r,
-                "pages_avoided",
-                "Incidents that needed a repair, and got it without a page",
-            ),
-            incident_repair: registered(
-                r,
+            health_transitions: all.add("verdict_transitions", "Health state changes, by new state"),
+            refusals: all.add("refusals", "Remediation steps that a guard blocked"),
+            remediations: all.add("remediations", "Finished remediations, by action and result"),
+            incidents: all
+                .add("incidents", "Incidents by cause and outcome, counted three minutes after their end"),
+            pages_avoided: all.add("pages_avoided", "Incidents that needed a repair, and got it without a page"),
+            incident_repair: all.register(
                 "incident_repair_seconds",
                 "Seconds from the first symptom to the end of an incident that Mainstay repaired",
                 Histogram::new(HEAL_BUCKETS),
             ),
-            effects: counted(r, "effects", "Write requests to the API server, by outcome"),
-            polls: counted(r, "polls", "Polls of telemetry sources, by result"),
-            notices: counted(r, "notices", "Notices to sinks, by result"),
-            reconcile_errors: counted(r, "reconcile_errors", "Failed reconciles, by controller"),
-            watch_restarts: counted(r, "watch_restarts", "Restarted watches, by resource kind"),
-            targets: counted(r, "targets", "Targets by current health state"),
-            leader: counted(r, "leader", "1 while this replica is the leader, else 0"),
-            cache_age: counted(r, "cache_age_seconds", "Seconds since a watch last received data"),
-            clock_difference: counted(r, "clock_difference_seconds", "Difference from the API servers' time"),
-            heartbeat: counted(r, "heartbeat_timestamp_seconds", "Unix time of the last accepted heartbeat"),
-            heartbeat_period: counted(r, "heartbeat_period_seconds", "Interval between heartbeats"),
-            oldest_reconcile: counted(r, "oldest_reconcile_seconds", "Age of the oldest running reconcile"),
-            signal_history: counted(
-                r,
-                "signal_history_bytes",
-                "Memory of the last hour of the signals, for charts",
-            ),
-            heal: registered(
-                r,
+            effects: all.add("effects", "Write requests to the API server, by outcome"),
+            polls: all.add("polls", "Polls of telemetry sources, by result"),
+            notices: all.add("notices", "Notices to sinks, by result"),
+            reconcile_errors: all.add("reconcile_errors", "Failed reconciles, by controller"),
+            watch_restarts: all.add("watch_restarts", "Restarted watches, by resource kind"),
+            targets: all.add("targets", "Targets by current health state"),
+            leader: all.add("leader", "1 while this replica is the leader, else 0"),
+            cache_age: all.add("cache_age_seconds", "Seconds since a watch last received data"),
+            clock_difference: all.add("clock_difference_seconds", "Difference from the API servers' time"),
+            heartbeat: all.add("heartbeat_timestamp_seconds", "Unix time of the last accepted heartbeat"),
+            heartbeat_period: all.add("heartbeat_period_seconds", "Interval between heartbeats"),
+            oldest_reconcile: all.add("oldest_reconcile_seconds", "Age of the oldest running reconcile"),
+            signal_history: all.add("signal_history_bytes", "Memory of the last hour of the signals, for charts"),
+            heal: all.register(
                 "heal_seconds",
                 "Seconds from the breach of a rule to each stage of the recovery",
                 Family::new_with_constructor(|| Histogram::new(HEAL_BUCKETS)),
             ),
-            inner: Arc::new(Inner { registered: all, refresh: Mutex::default(), fleet: OnceLock::new() }),
+            inner: Arc::new(all),
         }
-    }
-}
-
-impl fmt::Debug for Metrics {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Metrics").finish_non_exhaustive()
     }
 }
 
@@ -195,12 +169,17 @@ impl Metrics {
 
     /// Records that a recovery reached `stage`, so many seconds after the breach.
     pub fn healed(&self, stage: Stage, seconds: f64) {
+        let stage = match stage {
+            Stage::Detected => "detected",
+            Stage::Acted => "acted",
+            Stage::Healthy => "healthy",
+        };
         self.heal.get_or_create(&StageLabel { stage }).observe(seconds);
     }
 
     /// The names of the process's own metrics, with or without samples.
     pub fn names(&self) -> &[String] {
-        &self.inner.registered.names
+        &self.inner.names
     }
 
     /// All metrics as OpenMetrics text.
@@ -209,7 +188,7 @@ impl Metrics {
             refresh(self);
         }
         let mut body = String::new();
-        text::encode_registry(&mut body, &self.inner.registered.registry)?;
+        text::encode_registry(&mut body, &self.inner.registry)?;
         if let Some(write) = self.inner.fleet.get() {
             let mut families = Families::new(&mut body);
             write(&mut families);
@@ -218,14 +197,4 @@ impl Metrics {
         text::encode_eof(&mut body)?;
         Ok(body)
     }
-}
-
-fn counted<M: Metric + Clone + Default>(all: &mut Registered, name: &str, help: &str) -> M {
-    registered(all, name, help, M::default())
-}
-
-fn registered<M: Metric + Clone>(all: &mut Registered, name: &str, help: &str, metric: M) -> M {
-    all.registry.register(name, help, metric.clone());
-    all.names.push(format!("mainstay_{name}"));
-    metric
 }

@@ -27,7 +27,7 @@ pub use families::{Families, Family};
 pub use health::{Gate, GateReport, GateState, Liveness, Pulse, Readiness, ReadinessReport};
 pub use metrics::{
     ActionResult, CacheKind, Clock, Controller, Effect, Guard, HealthLabel, IncidentEnd, Metrics, NoticeResult,
-    Poll, Stage, StageLabel, WatchKind,
+    Poll, Stage, WatchKind,
 };
 pub use peer_api::{ALERTING_PATH, Duty, PeerApi};
 

@@ -1,10 +1,7 @@
 //! What the other replicas of the installation ask: whether this one sends the alerts, and its observation of one target. For
 //! that, a caller must know the uids of a policy and of a pod, and learns only whether that pod answers this replica.
 
-use std::{
-    fmt,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 use axum::{
     extract::{Path, State},
@@ -46,12 +43,6 @@ impl PeerApi {
 
     pub fn set_duty(&self, duty: Duty) {
         *self.duty.lock() = duty;
-    }
-}
-
-impl fmt::Debug for PeerApi {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("PeerApi").finish_non_exhaustive()
     }
 }
 
