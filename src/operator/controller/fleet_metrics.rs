@@ -320,9 +320,8 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
             if healthy && detail == TargetMetrics::Unhealthy {
                 continue;
             }
-            for Key { namespace, name } in &keys {
-                let key = Key { namespace: namespace.clone(), name: name.clone() };
-                for target in ctx.fleet().watched(&key, now) {
+            for key @ Key { namespace, name } in &keys {
+                for target in ctx.fleet().watched(key, now) {
                     if (target.health().kind == HealthState::Healthy) == healthy {
                         let labels = [target.network.name.as_str(), namespace, name, &target.pod.name];
                         write(&target, labels);

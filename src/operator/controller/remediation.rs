@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use mainstay_core::{
     plan::{Step, ledger, steps::acted_at},
-    pod::Switch,
+    pod::{PodView, Switch},
     remediation::{self, Effect, End, Event, Executor, LANDS_WITHIN, LockOutcome, Observation, Order},
     signal::Server,
     snapshot::PolicySnapshot,
 };
-use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase, RemediationRef};
+use mainstay_resources::{NetworkLedgerSpec, NodeHealthPolicy, NodeRemediation, Phase, RemediationRef};
 
 use super::{context::Context, report};
 use crate::cluster::{self, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key};
@@ -27,6 +27,9 @@ const TICK: u64 = 30_000;
 const ABANDONED: u64 = 600_000;
 /// Delay after a failed read or write (milliseconds).
 const RETRY: u64 = 2_000;
+
+/// Why an effect could not be performed. Only its text is used.
+type Error = Box<dyn std::error::Error + Send + Sync>;
 
 /// Advances one remediation as far as possible. Returns after how long to continue (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
@@ -79,7 +82,7 @@ struct RunningRemediation<'a> {
     /// How the pod is taken out of rotation, as of the last check.
     switch: Switch,
     /// The other pods whose rotation changes with its own, as of the last check.
-    batch: Vec<Arc<mainstay_core::pod::PodView>>,
+    batch: Vec<Arc<PodView>>,
     /// Whether an earlier run had announced the step.
     was_interrupted: bool,
 }
@@ -102,10 +105,8 @@ impl<'a> RunningRemediation<'a> {
             batch: Vec::new(),
         };
         // `within` begins when the old pod has ended, so the deadline and the lock allow for its whole grace period.
-        let old_pod = ctx
-            .stores
-            .pods
-            .get(&running.key.namespace, &running.object.spec.target.pod)
+        let old_pod = running
+            .current_pod()
             .filter(|pod| pod.uid == running.order.uid && running.order.step == Step::Restart);
         if let Some(pod) = old_pod {
             let within = running.order.within;
@@ -134,11 +135,12 @@ impl<'a> RunningRemediation<'a> {
             .at_stage(&self.order, status.stage);
         let is_awaited = status.phase == Phase::Verifying && self.ctx.queues.remediations.runs_ahead(&self.key);
         let can_wait = self.order.step.is_a_rotation() && !is_awaited;
+        let failed = |error: Error| Event::Failed(error.to_string());
         while self.ctx.leads() {
             let event = match executor.begin(&self.order, self.ctx.clock.mono()) {
-                Ok(Effect::Look) => self.look().await.unwrap_or_else(Event::Failed),
-                Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await,
-                Ok(Effect::Write(entry)) => self.write(&entry).await,
+                Ok(Effect::Look) => self.look().await.unwrap_or_else(failed),
+                Ok(Effect::TakeLock { simulated }) => self.take_lock(simulated).await.unwrap_or_else(failed),
+                Ok(Effect::Write(entry)) => self.write(&entry).await.unwrap_or_else(failed),
                 Ok(Effect::Act { resource_version }) => {
                     self.rotate_batch().await;
                     self.act(&resource_version).await
@@ -151,8 +153,10 @@ impl<'a> RunningRemediation<'a> {
                 Ok(Effect::Release { .. }) if self.order.step == Step::Resync && !self.has_ended_in_cache() => {
                     return Some(RETRY);
                 }
-                Ok(Effect::Release { acted, exhausted }) => self.release(acted, exhausted).await,
-                Ok(Effect::LetGo) => self.let_go().await,
+                Ok(Effect::Release { acted, exhausted }) => {
+                    self.release(acted, exhausted).await.unwrap_or_else(failed)
+                }
+                Ok(Effect::LetGo) => self.let_go().await.unwrap_or_else(failed),
                 Ok(Effect::Later(millis)) => return Some(millis),
                 Ok(Effect::Nothing) => break,
                 Err(why) => Event::Failed(why),
@@ -179,11 +183,9 @@ impl<'a> RunningRemediation<'a> {
         written.map(|at| ages.deadline(&self.uid, (Server(at), most), stamped, now).0)
     }
 
-    async fn take_lock(&self, simulated: bool) -> Event {
+    async fn take_lock(&self, simulated: bool) -> Result<Event, Error> {
         let (ctx, spec) = (self.ctx, &self.object.spec);
-        let Some(mut snapshot) = self.snapshot() else {
-            return Event::Failed("the policy or its network is gone".into());
-        };
+        let mut snapshot = self.snapshot().ok_or("the policy or its network is gone")?;
         snapshot.targets.iter_mut().for_each(|target| target.facts.by_hand = spec.by_hand());
         let ask = snapshot.lock_request(
             &ctx.installation.name,
@@ -198,25 +200,20 @@ impl<'a> RunningRemediation<'a> {
             ledger::take(&ledger::inherit_actions(record.clone(), &snapshot.policy.id, &journal), &ask)
         };
         match ctx.swap_ledger(&spec.network, take).await {
-            Ok(_) => Event::Locked(LockOutcome::Taken),
-            Err(ledgers::SwapError::Refused(refused)) => {
-                Event::Locked(LockOutcome::Refused(refused.guard, refused.why))
+            Ok(_) => Ok(Event::Locked(LockOutcome::Taken)),
+            Err(ledgers::SwapError::Refused(ledger::Refused { guard, why, .. })) => {
+                Ok(Event::Locked(LockOutcome::Refused(guard, why)))
             }
-            Err(error) => Event::Failed(error.to_string()),
+            Err(error) => Err(error.into()),
         }
     }
 
     /// Writes the journal by compare-and-swap.
-    async fn write(&mut self, entry: &remediation::Entry) -> Event {
+    async fn write(&mut self, entry: &remediation::Entry) -> Result<Event, Error> {
         let now = self.ctx.now();
         let status = report::journal_status(&self.object, entry, now.server);
-        match journal::write_status(&self.ctx.clients.actuator, &self.object, status).await {
-            Ok(written) => {
-                self.object = written;
-                Event::Written
-            }
-            Err(error) => Event::Failed(error.to_string()),
-        }
+        self.object = journal::write_status(&self.ctx.clients.actuator, &self.object, status).await?;
+        Ok(Event::Written)
     }
 
     async fn observe(&self, deadline: i64) -> Event {
@@ -234,11 +231,8 @@ impl<'a> RunningRemediation<'a> {
 
     /// The old pod may end long before its grace period does. A new one with its name shows when it has.
     fn is_new_pod_late(&self, now: Server) -> bool {
-        let pod = self.ctx.stores.pods.get(&self.key.namespace, &self.object.spec.target.pod);
-        let created = pod
-            .filter(|pod| pod.uid != self.order.uid && self.order.step == Step::Restart)
-            .and_then(|pod| pod.created);
-        created
+        let new = self.current_pod().filter(|pod| pod.uid != self.order.uid && self.order.step == Step::Restart);
+        new.and_then(|pod| pod.created)
             .zip(acted_at(&self.object))
             .is_some_and(|(created, acted_at)| now.since(created.max(acted_at)) >= self.order.within)
     }
@@ -253,9 +247,8 @@ impl<'a> RunningRemediation<'a> {
 
     /// A policy that was created again has the same name, and does not observe for this remediation.
     fn has_lost_its_policy(&self) -> bool {
-        let (stores, key) = (&self.ctx.stores, self.policy_key());
-        let policy = stores.policies.get(&key.namespace, &key.name);
-        stores.lacks_policy(&key)
+        let policy = self.cached_policy();
+        self.ctx.stores.lacks_policy(&self.policy_key())
             || policy.is_some_and(|policy| policy.metadata.uid.as_ref() != Some(&self.object.spec.policy.uid))
     }
 
@@ -267,40 +260,34 @@ impl<'a> RunningRemediation<'a> {
             .is_none_or(|of| of.phase().is_final())
     }
 
-    async fn release(&self, acted: bool, exhausted: bool) -> Event {
-        if let Err(why) = self.clean_up().await {
-            return Event::Failed(why);
-        }
+    async fn release(&self, acted: bool, exhausted: bool) -> Result<Event, Error> {
+        self.clean_up().await?;
         let network = &self.object.spec.network;
         let release = |record: &_| {
             Ok::<_, std::convert::Infallible>(ledger::release(record, &self.claim(), acted, exhausted))
         };
-        match self.ctx.swap_ledger(network, release).await {
-            Ok(_) => Event::Released,
-            Err(error) => Event::Failed(error.to_string()),
-        }
+        self.ctx.swap_ledger(network, release).await?;
+        Ok(Event::Released)
     }
 
-    async fn let_go(&self) -> Event {
+    async fn let_go(&self) -> Result<Event, Error> {
         let (actuator, key) = (&self.ctx.clients.actuator, &self.key);
         match journal::let_go(actuator, &self.object).await {
-            Ok(()) => {}
             // The cache may still show a finalizer that was just removed.
             Err(cluster::Failed { outcome: cluster::Outcome::Moved(why), .. }) => {
-                match journal::get(actuator, &key.namespace, &key.name).await {
-                    Ok(Some(live)) if journal::is_held(&live) => return Event::Failed(why),
-                    Ok(_) => {}
-                    Err(error) => return Event::Failed(error.to_string()),
+                if journal::get(actuator, &key.namespace, &key.name).await?.as_ref().is_some_and(journal::is_held)
+                {
+                    return Err(why.into());
                 }
             }
-            Err(error) => return Event::Failed(error.to_string()),
+            removed => removed?,
         }
         // The next step of the policy or of a partner may have waited for this end.
         let partners = self.ctx.fleet().partner_policies(&self.policy_key());
         for policy in partners.into_iter().chain([self.policy_key()]) {
             self.ctx.queues.policies.push(policy, self.ctx.clock.mono());
         }
-        Event::LetGo
+        Ok(Event::LetGo)
     }
 
     /// The identity of its concurrency lock in the ledger.
@@ -329,6 +316,16 @@ impl<'a> RunningRemediation<'a> {
 
     fn policy_key(&self) -> Key {
         Key { namespace: self.key.namespace.clone(), name: self.object.spec.policy.name.clone() }
+    }
+
+    /// The policy with the name of its own, as the cache has it.
+    fn cached_policy(&self) -> Option<Arc<NodeHealthPolicy>> {
+        self.ctx.stores.policies.get(&self.key.namespace, &self.object.spec.policy.name)
+    }
+
+    /// The pod with the target's name, as the cache has it.
+    fn current_pod(&self) -> Option<Arc<PodView>> {
+        self.ctx.stores.pods.get(&self.key.namespace, &self.object.spec.target.pod)
     }
 
     fn snapshot(&self) -> Option<PolicySnapshot> {

@@ -16,7 +16,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase};
 
-use super::RunningRemediation;
+use super::{Error, RunningRemediation};
 use crate::{
     cluster::{self, approvals, journal, ledger as ledgers},
     controller::peers::Others,
@@ -24,7 +24,7 @@ use crate::{
 
 impl RunningRemediation<'_> {
     /// Reads the live state and evaluates the guards.
-    pub(super) async fn look(&mut self) -> Result<Event, String> {
+    pub(super) async fn look(&mut self) -> Result<Event, Error> {
         let (ctx, spec) = (self.ctx, &self.object.spec);
         let is_first = self.phase() == Phase::Pending && !spec.by_hand();
         let proposed = is_first
@@ -37,14 +37,14 @@ impl RunningRemediation<'_> {
             let record = ledgers::get(&ctx.clients.actuator, &spec.network);
             Box::pin(join3(record, self.read_live(), self.read_policy())).await
         };
-        let record = record.map_err(|error| error.to_string())?;
+        let record = record?;
         if let Some(why) = ownership::owned_by_another(&record, &ctx.installation.name, ctx.now().server) {
-            return Err(why);
+            return Err(why.into());
         }
         let locked_at = record.seats.iter().find(|lock| lock.remediation.uid == self.uid).map(|lock| lock.since);
         // Its own concurrency lock must not block it.
         let record = ledger::release(&record, &self.claim(), false, false);
-        let live = live.map_err(|error| error.to_string())?;
+        let live = live?;
         if let PodFacts::Present(pod) = &live.pod {
             self.services = pod.rotation.services();
             self.switch = pod.rotation.switch;
@@ -87,7 +87,7 @@ impl RunningRemediation<'_> {
         let round = DecisionContext::new(&snapshot, &ctx.installation.name, record, hours, ctx.own_facts(), now);
         let facts = round.facts(&target, &live);
         let refused = first_held(all(&facts, self.order.step));
-        let approval = self.approval(&facts).await.map_err(|error| error.to_string())?;
+        let approval = self.approval(&facts).await?;
         if let Some((guard, why)) = &refused
             && self.phase() == Phase::AwaitingApproval
             && !facts.simulated()
@@ -146,17 +146,16 @@ impl RunningRemediation<'_> {
     }
 
     /// Fails while the cached policy is outdated, so that a new mode, pause or limit applies at once.
-    pub(super) async fn is_current(&self, policy: &Policy) -> Result<(), String> {
-        self.compare_policies(policy, self.read_policy().await?.as_ref())
+    pub(super) async fn is_current(&self, policy: &Policy) -> Result<(), Error> {
+        Ok(self.compare_policies(policy, self.read_policy().await?.as_ref())?)
     }
 
-    async fn read_policy(&self) -> Result<Option<ObjectMeta>, String> {
+    async fn read_policy(&self) -> Result<Option<ObjectMeta>, cluster::Failed> {
         if self.order.step == Step::Page {
             return Ok(None);
         }
         let (actuator, name) = (&self.ctx.clients.actuator, &self.object.spec.policy.name);
-        let stored = cluster::read_metadata::<NodeHealthPolicy>(actuator, &self.key.namespace, name).await;
-        stored.map_err(|error| error.to_string())
+        cluster::read_metadata::<NodeHealthPolicy>(actuator, &self.key.namespace, name).await
     }
 
     fn compare_policies(&self, cached: &Policy, stored: Option<&ObjectMeta>) -> Result<(), String> {
@@ -180,15 +179,9 @@ impl RunningRemediation<'_> {
         };
         match plan::approval(facts, &asked, &[]) {
             Approval::Wanted(_) => {
-                let ctx = self.ctx;
-                let which = (self.key.name.as_str(), self.uid.as_str());
-                let given = approvals::given(
-                    &ctx.clients.actuator,
-                    &ctx.installation.approval_policy,
-                    &self.key.namespace,
-                    which,
-                )
-                .await?;
+                let (actuator, guard) = (&self.ctx.clients.actuator, &self.ctx.installation.approval_policy);
+                let given =
+                    approvals::given(actuator, guard, &self.key.namespace, (&self.key.name, &self.uid)).await?;
                 Ok(plan::approval(facts, &asked, &given))
             }
             approval => Ok(approval),

@@ -8,8 +8,9 @@ use mainstay_core::{
 };
 use mainstay_resources::Phase;
 
+use super::Error;
 use crate::{
-    cluster::{self, journal, unreadable},
+    cluster::{journal, unreadable},
     controller::context::Context,
 };
 
@@ -25,10 +26,9 @@ pub async fn sweep(ctx: &Context) {
     }
 }
 
-async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), String> {
+async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), Error> {
     let (actuator, now) = (&ctx.clients.actuator, ctx.now().server);
-    let failed = |error: cluster::Failed| error.to_string();
-    let Some(found) = unreadable::read(actuator, namespace, name).await.map_err(failed)? else { return Ok(()) };
+    let Some(found) = unreadable::read(actuator, namespace, name).await? else { return Ok(()) };
     if !journal::holds(found.metadata()) || ctx.is_foreign(&found.network) {
         return Ok(());
     }
@@ -41,7 +41,7 @@ async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), String> {
         found.metadata().clone()
     } else {
         let message = "a later version of Mainstay began this step and did not end it; its outcome is unknown";
-        unreadable::fail(actuator, &found, message).await.map_err(failed)?
+        unreadable::fail(actuator, &found, message).await?
     };
     let uid = found.metadata().uid.clone().unwrap_or_default();
     let claim = ledger::Claim {
@@ -55,8 +55,8 @@ async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), String> {
     };
     // It may have acted, so its budget stays spent.
     let release = |record: &_| Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, true, false));
-    ctx.swap_ledger(&found.network, release).await.map_err(|error| error.to_string())?;
-    journal::let_go_unread(actuator, &metadata).await.map_err(failed)?;
+    ctx.swap_ledger(&found.network, release).await?;
+    journal::let_go_unread(actuator, &metadata).await?;
     tracing::warn!(remediation = name, namespace, "ended a remediation that a later version left behind");
     Ok(())
 }

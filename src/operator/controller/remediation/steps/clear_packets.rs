@@ -3,26 +3,18 @@
 
 use std::time::Duration;
 
-use mainstay_core::remediation::{Observation, Outcome};
+use mainstay_core::remediation::Outcome;
 use mainstay_net::Deadline;
 use serde_json::{Value, json};
 
-use super::{Perform, RunningRemediation};
+use super::RunningRemediation;
 
 const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
 const LONGEST_ANSWER: usize = 16 * 1024;
 
-pub(super) struct ClearPackets;
-
-impl Perform for ClearPackets {
-    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        let advice = "enable [rest] in Hermes' configuration, on the pod's address";
-        running.requested(clear(running).await.map_err(|why| format!("{why}: {advice}")))
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        running.observe_request()
-    }
+pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
+    let advice = "enable [rest] in Hermes' configuration, on the pod's address";
+    running.requested(clear(running).await.map_err(|why| format!("{why}: {advice}")))
 }
 
 async fn clear(running: &RunningRemediation<'_>) -> Result<(), String> {

@@ -2,33 +2,17 @@
 
 use std::net::SocketAddr;
 
-use mainstay_core::{
-    pod::PodView,
-    policy::Policy,
-    remediation::{Observation, Outcome},
-};
+use mainstay_core::{pod::PodView, policy::Policy};
 use mainstay_net::address::resolve_port;
 use mainstay_telemetry::cometbft::{dial_peers, node_id};
 
-use super::{Perform, RunningRemediation};
+use super::RunningRemediation;
 use crate::controller::context::Context;
 
 /// More would only fill the node's slots for outbound peers, of which it has 10 by default.
 const MOST_PEERS: usize = 4;
 
-pub(super) struct DialPeers;
-
-impl Perform for DialPeers {
-    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        running.requested(dial(running).await)
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        running.observe_request()
-    }
-}
-
-async fn dial(running: &RunningRemediation<'_>) -> Result<(), String> {
+pub(super) async fn dial(running: &RunningRemediation<'_>) -> Result<(), String> {
     let (ctx, snapshot) = (running.ctx, running.snapshot().ok_or("the policy is gone")?);
     let target = running.cached_pod().ok_or("the pod is gone")?;
     let (step, peers) = snapshot

@@ -2,26 +2,22 @@
 
 use mainstay_core::remediation::{Observation, Outcome};
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action};
 use crate::cluster::{self, OrderState};
 
-pub(super) struct Failover;
+pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
+    let Some(given) = signing_order(running) else { return no_action() };
+    running.answered(cluster::order_failover(&running.ctx.clients.actuator, &given).await)
+}
 
-impl Perform for Failover {
-    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        let Some(given) = signing_order(running) else { return no_action() };
-        running.answered(cluster::order_failover(&running.ctx.clients.actuator, &given).await)
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        let Some(given) = signing_order(running) else { return Observation::Unknown("no failover action".into()) };
-        match cluster::read_order(&running.ctx.clients.actuator, &given).await {
-            Ok(OrderState::Done(member)) => Observation::Healthy { pod: member, lasted: 0 },
-            Ok(OrderState::Refused(why)) => Observation::Failed(why),
-            Ok(OrderState::Open(why)) => Observation::NotYet(why),
-            Ok(OrderState::Absent) => Observation::NotYet(format!("SigningOrder {} is missing", running.key.name)),
-            Err(error) => Observation::Unknown(error.to_string()),
-        }
+pub(super) async fn observe(running: &RunningRemediation<'_>) -> Observation {
+    let Some(given) = signing_order(running) else { return Observation::Unknown("no failover action".into()) };
+    match cluster::read_order(&running.ctx.clients.actuator, &given).await {
+        Ok(OrderState::Done(member)) => Observation::Healthy { pod: member, lasted: 0 },
+        Ok(OrderState::Refused(why)) => Observation::Failed(why),
+        Ok(OrderState::Open(why)) => Observation::NotYet(why),
+        Ok(OrderState::Absent) => Observation::NotYet(format!("SigningOrder {} is missing", running.key.name)),
+        Err(error) => Observation::Unknown(error.to_string()),
     }
 }
 

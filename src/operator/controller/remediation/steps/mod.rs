@@ -1,10 +1,5 @@
 //! Performs the steps, one per file. What a step is and when it is due is in `mainstay_core::plan::steps`.
 
-#![expect(
-    clippy::unused_async_trait_impl,
-    reason = "steps that only read the caches share a trait with those that wait"
-)]
-
 mod clear_packets;
 mod dial_peers;
 mod failover;
@@ -28,59 +23,39 @@ use mainstay_core::{
     plan::{Step, steps::acted_at},
     pod::PodView,
     remediation::{Event, LANDS_WITHIN, Observation, Outcome, Progress},
-    snapshot::Stop,
+    snapshot::{Stop, TargetSnapshot},
 };
 use mainstay_resources::{Phase, RestartMethod};
 
 use super::RunningRemediation;
 use crate::{cluster, controller::report};
 
-trait Perform {
-    /// Makes the first change once, to this version of the pod. The state machine handles an unknown outcome.
-    async fn act(running: &RunningRemediation<'_>, version: &str) -> Outcome;
-
-    /// Makes a further change, if the cluster shows that those before it have taken effect.
-    async fn advance(_: &RunningRemediation<'_>, _stage: u8) -> Progress {
-        Progress::Done
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation;
-
-    /// Removes what it needed only on the way, however it has ended. It is repeated until it is done or refused.
-    async fn clean_up(_: &RunningRemediation<'_>) -> cluster::Outcome {
-        cluster::Outcome::Done
-    }
-}
-
-macro_rules! perform {
-    ($step:expr, $($call:tt)*) => {
-        match $step {
-            Step::Reroute | Step::Rejoin => rotation::Rotation::$($call)*.await,
-            Step::SwitchUpstream => switch_upstream::SwitchUpstream::$($call)*.await,
-            Step::DialPeers => dial_peers::DialPeers::$($call)*.await,
-            Step::Standby => standby::Standby::$($call)*.await,
-            Step::ClearPackets => clear_packets::ClearPackets::$($call)*.await,
-            Step::Restart => restart::Restart::$($call)*.await,
-            Step::Grow => grow::Grow::$($call)*.await,
-            Step::Memory => memory::Memory::$($call)*.await,
-            Step::Upgrade | Step::Rollback => image::Image::$($call)*.await,
-            Step::Pull => pull::Pull::$($call)*.await,
-            Step::Rollout => rollout::Rollout::$($call)*.await,
-            Step::Move => move_pod::Move::$($call)*.await,
-            Step::Resync => resync::Resync::$($call)*.await,
-            Step::Job => job::Job::$($call)*.await,
-            Step::Failover => failover::Failover::$($call)*.await,
-            Step::Page => page::Page::$($call)*.await,
-        }
-    };
-}
-
 impl RunningRemediation<'_> {
-    pub(super) async fn act(&self, resource_version: &str) -> Event {
-        let outcome = perform!(self.order.step, act(self, resource_version));
+    /// Makes the first change once, to this version of the pod. The state machine handles an unknown outcome.
+    pub(super) async fn act(&self, version: &str) -> Event {
+        let outcome = match self.order.step {
+            Step::Reroute | Step::Rejoin => rotation::act(self, version).await,
+            Step::SwitchUpstream => switch_upstream::act(self, version).await,
+            Step::DialPeers => self.requested(dial_peers::dial(self).await),
+            Step::Standby => standby::act(self).await,
+            Step::ClearPackets => clear_packets::act(self).await,
+            Step::Restart => restart::act(self, version).await,
+            Step::Grow => grow::act(self).await,
+            Step::Memory => memory::act(self).await,
+            Step::Upgrade | Step::Rollback => image::act(self).await,
+            Step::Pull => pull::act(self).await,
+            Step::Rollout => rollout::act(self, version).await,
+            Step::Move => move_pod::act(self, version).await,
+            Step::Resync => resync::act(self).await,
+            Step::Job => job::act(self).await,
+            Step::Failover => failover::act(self).await,
+            Step::Page => page::act(self).await,
+        };
         Event::Acted { outcome, now: self.ctx.now().server.0 }
     }
 
+    /// Makes a further change, if the cluster shows that those before it have taken effect.
+    ///
     /// A step that has begun is finished whatever the other guards say by then: half of it is worse than none.
     pub(super) async fn advance(&self, stage: u8) -> Event {
         let progress = match cluster::read_stop(&self.ctx.clients.actuator, &self.ctx.installation.stop).await {
@@ -88,21 +63,45 @@ impl RunningRemediation<'_> {
             Ok(Stop::Stopped(why)) if self.order.step != Step::Standby => {
                 Progress::Waits(format!("emergency stop is active: {why}"))
             }
-            Ok(_) => perform!(self.order.step, advance(self, stage)),
+            Ok(_) => match self.order.step {
+                Step::SwitchUpstream => switch_upstream::advance(self).await,
+                Step::Standby => standby::advance(self).await,
+                Step::Grow => grow::advance(self).await,
+                Step::Memory => memory::advance(self).await,
+                Step::Move => move_pod::advance(self).await,
+                Step::Resync => resync::advance(self, stage).await,
+                _ => Progress::Done,
+            },
             Err(error) => Progress::Waits(error.to_string()),
         };
         Event::Advanced { progress, now: self.ctx.now().server.0 }
     }
 
     pub(super) async fn observe_effect(&self) -> Observation {
-        perform!(self.order.step, observe(self))
+        match self.order.step {
+            Step::Reroute | Step::Rejoin => rotation::observe(self).await,
+            Step::SwitchUpstream => switch_upstream::observe(self).await,
+            Step::DialPeers | Step::ClearPackets => self.observe_request(),
+            Step::Standby => standby::observe(self),
+            Step::Restart => restart::observe(self),
+            Step::Grow => grow::observe(self).await,
+            Step::Memory => memory::observe(self),
+            Step::Upgrade | Step::Rollback => image::observe(self),
+            Step::Pull => pull::observe(self),
+            Step::Rollout => rollout::observe(self),
+            Step::Resync => resync::observe(self).await,
+            Step::Job => job::observe(self).await,
+            Step::Failover => failover::observe(self).await,
+            Step::Move | Step::Page => self.observe_health(false),
+        }
     }
 
+    /// Removes what a resync needed only on the way, however it has ended. It is repeated until it is done or refused.
     pub(super) async fn clean_up(&self) -> Result<(), String> {
-        if self.phase() == Phase::DryRun {
+        if self.phase() == Phase::DryRun || self.order.step != Step::Resync {
             return Ok(());
         }
-        match perform!(self.order.step, clean_up(self)) {
+        match resync::clean_up(self).await {
             cluster::Outcome::Done => Ok(()),
             // The lock must not be held for ever.
             cluster::Outcome::Refused(why) => {
@@ -120,11 +119,7 @@ impl RunningRemediation<'_> {
 
     /// For a first change that the cluster does not show: a late write may still arrive.
     fn await_first_change(&self, why: String) -> Progress {
-        if self.since_action() < LANDS_WITHIN.unsigned_abs() {
-            Progress::Waits(why)
-        } else {
-            Progress::Failed(why)
-        }
+        wait_or_fail(self.since_action() < LANDS_WITHIN.unsigned_abs(), why)
     }
 
     /// The target as it is now; `None` if it is gone.
@@ -187,17 +182,25 @@ impl RunningRemediation<'_> {
 
     /// After a request to the pod: it is healthy, and nothing calls for the step any more.
     fn observe_request(&self) -> Observation {
-        let targets = self.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
-        let own =
-            targets.filter(|target| target.facts.uid == self.order.uid).flat_map(|target| target.facts.triggers);
-        let mut due = own.filter(|trigger| trigger.step == self.order.step);
+        let triggers = self.find_target().into_iter().flat_map(|target| target.facts.triggers);
+        let mut due = triggers.filter(|trigger| trigger.step == self.order.step);
         due.next().map_or_else(|| self.observe_health(true), |trigger| Observation::NotYet(trigger.evidence))
     }
 
     /// The target, as the cache has it.
     fn cached_pod(&self) -> Option<Arc<PodView>> {
-        let target = &self.object.spec.target;
-        self.ctx.stores.pods.get(&self.key.namespace, &target.pod).filter(|pod| pod.uid == target.uid)
+        self.current_pod().filter(|pod| pod.uid == self.order.uid)
+    }
+
+    /// The target, as its policy evaluates it now.
+    fn find_target(&self) -> Option<TargetSnapshot> {
+        self.snapshot()?.targets.into_iter().find(|target| target.facts.uid == self.order.uid)
+    }
+
+    /// The same for the pods of its replica: the target, its replacement, or both.
+    fn list_targets_in_slot(&self) -> impl Iterator<Item = TargetSnapshot> {
+        let targets = self.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
+        targets.filter(|target| target.facts.slot == self.object.spec.target.slot)
     }
 
     /// A pod that refuses a request would refuse another.
@@ -222,6 +225,10 @@ impl RunningRemediation<'_> {
             cluster::Outcome::Unknown(why) => Outcome::Unknown(why),
         }
     }
+}
+
+fn wait_or_fail(has_time_left: bool, why: String) -> Progress {
+    if has_time_left { Progress::Waits(why) } else { Progress::Failed(why) }
 }
 
 /// A further change is repeated until it is made.

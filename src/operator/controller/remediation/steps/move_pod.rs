@@ -4,54 +4,46 @@
 
 use mainstay_core::{
     pod::PodView,
-    remediation::{Observation, Outcome, Progress},
+    remediation::{Outcome, Progress},
     signal::PeerObservation,
     snapshot::PeerView,
 };
 use mainstay_resources::{MoveAction, RestartMethod};
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action};
 use crate::{cluster, controller::peers::Others};
 
-pub(super) struct Move;
-
-impl Perform for Move {
-    async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
-        let Some(action) = &running.object.spec.action.r#move else { return no_action() };
-        if running.cached_pod().is_some_and(|pod| pod.terminating) {
-            return Outcome::Done;
-        }
-        running.remove_target(action.method, resource_version).await
+pub(super) async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
+    let Some(action) = &running.object.spec.action.r#move else { return no_action() };
+    if running.cached_pod().is_some_and(|pod| pod.terminating) {
+        return Outcome::Done;
     }
+    running.remove_target(action.method, resource_version).await
+}
 
-    async fn advance(running: &RunningRemediation<'_>, _: u8) -> Progress {
-        let Some(action) = &running.object.spec.action.r#move else { return Progress::Done };
-        let pod = match running.read_target().await {
-            Ok(Some(pod)) => pod,
-            Ok(None) => return Progress::Done,
-            Err(error) => return Progress::Waits(error.to_string()),
-        };
-        if !pod.terminating {
-            return running.await_first_change("the pod was not removed".into());
-        }
-        if action.method == RestartMethod::Eviction {
-            return Progress::Done;
-        }
-        if let Some(snapshot) = running.snapshot().filter(|of| of.policy.shared_slashing_protection) {
-            if let Some(why) = running.ctx.fleet().find_overlap_risk(&snapshot.policy, &pod) {
-                return Progress::Waits(why);
-            }
-        } else if running.ctx.fleet().has_signed(&running.policy_key(), &pod) {
-            return Progress::Failed("the replica has shown a signing key, so it is not deleted by force".into());
-        }
-        match find_sign_of_life(running, action, &pod).await {
-            Some(why) => Progress::Waits(why),
-            None => super::progress(cluster::delete_by_force(&running.ctx.clients.actuator, &pod).await),
-        }
+pub(super) async fn advance(running: &RunningRemediation<'_>) -> Progress {
+    let Some(action) = &running.object.spec.action.r#move else { return Progress::Done };
+    let pod = match running.read_target().await {
+        Ok(Some(pod)) => pod,
+        Ok(None) => return Progress::Done,
+        Err(error) => return Progress::Waits(error.to_string()),
+    };
+    if !pod.terminating {
+        return running.await_first_change("the pod was not removed".into());
     }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        running.observe_health(false)
+    if action.method == RestartMethod::Eviction {
+        return Progress::Done;
+    }
+    if let Some(snapshot) = running.snapshot().filter(|of| of.policy.shared_slashing_protection) {
+        if let Some(why) = running.ctx.fleet().find_overlap_risk(&snapshot.policy, &pod) {
+            return Progress::Waits(why);
+        }
+    } else if running.ctx.fleet().has_signed(&running.policy_key(), &pod) {
+        return Progress::Failed("the replica has shown a signing key, so it is not deleted by force".into());
+    }
+    match find_sign_of_life(running, action, &pod).await {
+        Some(why) => Progress::Waits(why),
+        None => super::progress(cluster::delete_by_force(&running.ctx.clients.actuator, &pod).await),
     }
 }
 

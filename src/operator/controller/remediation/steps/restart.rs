@@ -13,49 +13,53 @@ use mainstay_resources::{
     policy::{Matching, Role},
 };
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action};
 use crate::cluster;
 
 /// Milliseconds from the restart of a validator. The trial of its signer then comes before its page is due.
 const SIGNS_WITHIN: u64 = 100_000;
 
-pub(super) struct Restart;
+pub(super) async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
+    let Some(action) = &running.object.spec.action.restart else { return no_action() };
+    truncate_execution_client(running).await;
+    // A request, and an entry of an earlier release, name no container.
+    let container = match action.container.clone().map_or_else(|| choose_container(running), |name| Ok(Some(name)))
+    {
+        Ok(Some(name)) => name,
+        Ok(None) => return running.remove_target(action.method, resource_version).await,
+        Err(why) => return Outcome::Moved(why),
+    };
+    let restart = cluster::ContainerRestart {
+        namespace: &running.key.namespace,
+        target: &running.object.spec.target,
+        resource_version,
+        container: &container,
+        remediation: &running.uid,
+        respects_budgets: action.method == RestartMethod::Eviction,
+    };
+    running.answered(cluster::restart_container(&running.ctx.clients.actuator, &restart).await)
+}
 
-impl Perform for Restart {
-    async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
-        let Some(action) = &running.object.spec.action.restart else { return no_action() };
-        truncate_execution_client(running).await;
-        // A request, and an entry of an earlier release, name no container.
-        match action.container.clone().map_or_else(|| choose_container(running), |name| Ok(Some(name))) {
-            Ok(Some(name)) => {
-                running.answered(restart_container(running, &name, action.method, resource_version).await)
-            }
-            Ok(None) => running.remove_target(action.method, resource_version).await,
-            Err(why) => Outcome::Moved(why),
-        }
+pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
+    if let Some(why) = find_idle_validator(running).or_else(|| find_next_switch(running)) {
+        return Observation::Failed(why);
     }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        if let Some(why) = find_idle_validator(running).or_else(|| find_next_switch(running)) {
-            return Observation::Failed(why);
+    let (target, now) = (&running.object.spec.target, running.ctx.clock.mono());
+    let is_new = |pod: &PodView| pod.replaces(&target.slot, &target.uid) || pod.was_restarted_by(&running.uid);
+    if let Some(pod) = running.ctx.fleet().find_relapsed_pod(&running.policy_key(), &is_new, now) {
+        return Observation::Relapsed(pod);
+    }
+    let pod = running.cached_pod().filter(|pod| !pod.terminating);
+    let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
+    match (pod, container) {
+        (Some(pod), _) if pod.was_restarted_by(&running.uid) => {
+            let (ctx, key) = (running.ctx, running.policy_key());
+            ctx.fleet().observe_pod(&key, &|pod| pod.was_restarted_by(&running.uid), ctx.clock.mono())
         }
-        let (target, now) = (&running.object.spec.target, running.ctx.clock.mono());
-        let is_new = |pod: &PodView| pod.replaces(&target.slot, &target.uid) || pod.was_restarted_by(&running.uid);
-        if let Some(pod) = running.ctx.fleet().find_relapsed_pod(&running.policy_key(), &is_new, now) {
-            return Observation::Relapsed(pod);
+        (Some(_), Some(name)) => {
+            Observation::NotYet(format!("the kubelet has not restarted the container {name} yet"))
         }
-        let pod = running.cached_pod().filter(|pod| !pod.terminating);
-        let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
-        match (pod, container) {
-            (Some(pod), _) if pod.was_restarted_by(&running.uid) => {
-                let (ctx, key) = (running.ctx, running.policy_key());
-                ctx.fleet().observe_pod(&key, &|pod| pod.was_restarted_by(&running.uid), ctx.clock.mono())
-            }
-            (Some(_), Some(name)) => {
-                Observation::NotYet(format!("the kubelet has not restarted the container {name} yet"))
-            }
-            _ => find_end_of_hang(running).map_or_else(|| running.observe_health(false), Observation::Answers),
-        }
+        _ => find_end_of_hang(running).map_or_else(|| running.observe_health(false), Observation::Answers),
     }
 }
 
@@ -95,7 +99,7 @@ async fn truncate_execution_client(running: &RunningRemediation<'_>) {
 fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
     let (ctx, entry, key) = (running.ctx, &running.object, running.policy_key());
     let (target, now) = (&entry.spec.target, ctx.now());
-    let policy = ctx.stores.policies.get(&key.namespace, &key.name)?;
+    let policy = running.cached_policy()?;
     let restart = policy.spec.remediation.as_ref().and_then(|steps| steps.restart.as_ref());
     if policy.spec.role != Role::Validator || restart.is_some_and(|restart| restart.within.is_some()) {
         return None;
@@ -106,7 +110,7 @@ fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
             policy.spec.needs.iter().filter_map(|need| ctx.stores.policies.get(&key.namespace, &need.policy));
         needed.find(|needed| needed.spec.role == Role::Signer)?;
         acted_at(entry).filter(|at| now.server.since(*at) >= SIGNS_WITHIN)?;
-        let new = running.snapshot()?.targets.into_iter().find(|new| new.facts.slot == target.slot)?;
+        let new = running.list_targets_in_slot().next()?;
         (new.pod.has_started_since(entry)
             && new.facts.pace == Some(Pace::InStepWithoutSigning)
             && new.facts.dependency.is_none())
@@ -116,24 +120,9 @@ fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
 
 /// A client that was restarted onto a node that fails too will not recover, and its next restart must not wait.
 fn find_next_switch(running: &RunningRemediation<'_>) -> Option<String> {
-    let (entry, key) = (&running.object, running.policy_key());
-    running
-        .ctx
-        .stores
-        .policies
-        .get(&key.namespace, &key.name)?
-        .spec
-        .needs
-        .iter()
-        .find(|need| need.matching == Matching::Serving)?;
-    let mut targets = running.snapshot()?.targets.into_iter();
-    targets
-        .find(|target| {
-            target.facts.only_reconnects
-                && target.facts.slot == entry.spec.target.slot
-                && target.pod.has_started_since(entry)
-        })?
-        .restart_reason
+    running.cached_policy()?.spec.needs.iter().find(|need| need.matching == Matching::Serving)?;
+    let mut own = running.list_targets_in_slot();
+    own.find(|new| new.facts.only_reconnects && new.pod.has_started_since(&running.object))?.restart_reason
 }
 
 /// `None` if the pod may be removed.
@@ -147,26 +136,6 @@ fn choose_container(running: &RunningRemediation<'_>) -> Result<Option<String>, 
     if may_go {
         return Ok(None);
     }
-    let mut targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
-    let target =
-        targets.find(|target| target.facts.uid == running.order.uid).ok_or("the pod is no longer a target")?;
+    let target = running.find_target().ok_or("the pod is no longer a target")?;
     target.facts.ephemeral_data.map(|data| data.container).transpose()
-}
-
-async fn restart_container(
-    running: &RunningRemediation<'_>,
-    container: &str,
-    method: RestartMethod,
-    resource_version: &str,
-) -> cluster::Outcome {
-    let (actuator, target) = (&running.ctx.clients.actuator, &running.object.spec.target);
-    let restart = cluster::ContainerRestart {
-        namespace: &running.key.namespace,
-        target,
-        resource_version,
-        container,
-        remediation: &running.uid,
-        respects_budgets: method == RestartMethod::Eviction,
-    };
-    cluster::restart_container(actuator, &restart).await
 }

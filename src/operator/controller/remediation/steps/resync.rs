@@ -4,8 +4,6 @@ mod in_place;
 mod swap;
 mod trial;
 
-use std::sync::Arc;
-
 use mainstay_core::{
     health::HealthState,
     plan::{
@@ -16,9 +14,9 @@ use mainstay_core::{
     remediation::{Observation, Outcome, Progress},
     snapshot::Plan,
 };
-use mainstay_resources::RestartMethod;
+use mainstay_resources::{RestartMethod, VolumeSwap};
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action, wait_or_fail};
 use crate::cluster;
 
 /// A change that is refused for this long (milliseconds) needs a person.
@@ -26,73 +24,65 @@ const REFUSED_FOR: u64 = 300_000;
 /// A node that crashes this often with its new data will not start with them.
 const CRASHES: u64 = 3;
 
-pub(super) struct Resync;
-
-impl Perform for Resync {
-    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        let Some(action) = &running.object.spec.action.resync else { return no_action() };
-        running.answered(match &action.snapshot {
-            Some(swap) => swap::begin(running, swap).await,
-            None => in_place::write_order(running, action).await,
-        })
-    }
-
-    async fn advance(running: &RunningRemediation<'_>, stage: u8) -> Progress {
-        let progress = match running.object.spec.action.resync.as_ref().and_then(|of| of.snapshot.as_ref()) {
-            Some(swap) => swap::advance(running, swap, stage).await,
-            None => in_place::evict_pod(running).await,
-        };
-        progress.unwrap_or_else(|failed| retry(running, failed.to_string()))
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        let (target, action) = (&running.object.spec.target, running.object.spec.action.resync.as_ref());
-        let Some(pod) = current_pod(running).filter(|pod| pod.uid != target.uid) else {
-            return Observation::NotYet("there is no replacement pod yet".into());
-        };
-        let unfinished = match action.and_then(|of| of.snapshot.as_ref()) {
-            Some(swap) => swap::check(running, swap).await,
-            None => in_place::check(running, &pod),
-        };
-        let crashes = pod.restarts >= CRASHES && pod.waiting_reason == "CrashLoopBackOff";
-        let mut observation = match unfinished {
-            Some(failed @ Observation::Failed(_)) => failed,
-            None if crashes => {
-                Observation::Failed(format!("{} still crashes {WITH_NEW_DATA}: {}", pod.name, pod.last_exit))
-            }
-            _ if crashes => Observation::Failed(format!("{} still crashes: {}", pod.name, pod.last_exit)),
-            _ if has_to_move(running) => Observation::Failed(format!("{} has to leave its machine", pod.name)),
-            Some(observation) => observation,
-            None if is_stuck_again(running) => {
-                Observation::Failed(format!("{} fails {WITH_NEW_DATA} too", pod.name))
-            }
-            None => match running.observe_health(false) {
-                Observation::NotYet(why) => Observation::NotYet(format!("{why} ({WITH_NEW_DATA})")),
-                observation => observation,
-            },
-        };
-        in_place::mention_old_data(running, &pod, &mut observation);
-        observation
-    }
-
-    async fn clean_up(running: &RunningRemediation<'_>) -> cluster::Outcome {
-        let cleaned = match running.object.spec.action.resync.as_ref().and_then(|of| of.snapshot.as_ref()) {
-            Some(swap) => swap::clean_up(running, swap).await,
-            None => in_place::end_order(running).await,
-        };
-        cleaned.unwrap_or_else(|failed| failed.outcome)
-    }
+pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
+    let Some(action) = &running.object.spec.action.resync else { return no_action() };
+    running.answered(match &action.snapshot {
+        Some(swap) => swap::begin(running, swap).await,
+        None => in_place::write_order(running, action).await,
+    })
 }
 
-/// The pod with the target's name, as the cache has it.
-fn current_pod(running: &RunningRemediation<'_>) -> Option<Arc<PodView>> {
-    running.ctx.stores.pods.get(&running.key.namespace, &running.object.spec.target.pod)
+pub(super) async fn advance(running: &RunningRemediation<'_>, stage: u8) -> Progress {
+    let progress = match find_swap(running) {
+        Some(swap) => swap::advance(running, swap, stage).await,
+        None => in_place::evict_pod(running).await,
+    };
+    progress.unwrap_or_else(|failed| retry(running, failed.to_string()))
+}
+
+pub(super) async fn observe(running: &RunningRemediation<'_>) -> Observation {
+    let Some(pod) = running.current_pod().filter(|pod| pod.uid != running.order.uid) else {
+        return Observation::NotYet("there is no replacement pod yet".into());
+    };
+    let unfinished = match find_swap(running) {
+        Some(swap) => swap::check(running, swap).await,
+        None => in_place::check(running, &pod),
+    };
+    let crashes = pod.restarts >= CRASHES && pod.waiting_reason == "CrashLoopBackOff";
+    let mut observation = match unfinished {
+        Some(failed @ Observation::Failed(_)) => failed,
+        None if crashes => {
+            Observation::Failed(format!("{} still crashes {WITH_NEW_DATA}: {}", pod.name, pod.last_exit))
+        }
+        _ if crashes => Observation::Failed(format!("{} still crashes: {}", pod.name, pod.last_exit)),
+        _ if has_to_move(running) => Observation::Failed(format!("{} has to leave its machine", pod.name)),
+        Some(observation) => observation,
+        None if is_stuck_again(running) => Observation::Failed(format!("{} fails {WITH_NEW_DATA} too", pod.name)),
+        None => match running.observe_health(false) {
+            Observation::NotYet(why) => Observation::NotYet(format!("{why} ({WITH_NEW_DATA})")),
+            observation => observation,
+        },
+    };
+    in_place::mention_old_data(running, &pod, &mut observation);
+    observation
+}
+
+pub(super) async fn clean_up(running: &RunningRemediation<'_>) -> cluster::Outcome {
+    let cleaned = match find_swap(running) {
+        Some(swap) => swap::clean_up(running, swap).await,
+        None => in_place::end_order(running).await,
+    };
+    cleaned.unwrap_or_else(|failed| failed.outcome)
+}
+
+/// `None` for a resync in place.
+fn find_swap<'a>(running: &'a RunningRemediation<'_>) -> Option<&'a VolumeSwap> {
+    running.object.spec.action.resync.as_ref()?.snapshot.as_ref()
 }
 
 /// Whether the replacement has what called for the resync. One that is only behind is given its time.
 fn is_stuck_again(running: &RunningRemediation<'_>) -> bool {
-    let targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
-    targets.filter(|of| of.facts.slot == running.object.spec.target.slot).any(|of| {
+    running.list_targets_in_slot().any(|of| {
         let is_due = of.facts.plan_of(running.order.step).is_some()
             || (trial::is_trial(running) && !of.facts.never_healthy);
         let stands =
@@ -103,9 +93,7 @@ fn is_stuck_again(running: &RunningRemediation<'_>) -> bool {
 
 /// A replica has one remediation at a time, and this one could take hours.
 fn has_to_move(running: &RunningRemediation<'_>) -> bool {
-    let targets = running.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
-    let mut own = targets.filter(|of| of.facts.slot == running.object.spec.target.slot);
-    own.any(|of| matches!(of.facts.plan_of(Step::Move), Some(Plan::Ready(_))))
+    running.list_targets_in_slot().any(|of| matches!(of.facts.plan_of(Step::Move), Some(Plan::Ready(_))))
 }
 
 /// In milliseconds.
@@ -114,7 +102,7 @@ fn time_in_stage(running: &RunningRemediation<'_>) -> u64 {
 }
 
 fn retry(running: &RunningRemediation<'_>, why: String) -> Progress {
-    if time_in_stage(running) < REFUSED_FOR { Progress::Waits(why) } else { Progress::Failed(why) }
+    wait_or_fail(time_in_stage(running) < REFUSED_FOR, why)
 }
 
 /// The progress by a write, which is repeated for a while if it fails.
@@ -124,8 +112,7 @@ fn written(running: &RunningRemediation<'_>, what: &str, outcome: &cluster::Outc
 
 /// The last check before data are given up: why the resync must not go on.
 fn find_objection(running: &RunningRemediation<'_>) -> Option<Progress> {
-    let (snapshot, slot) = (running.snapshot(), &running.object.spec.target.slot);
-    let Some(target) = snapshot.iter().flat_map(|of| &of.targets).find(|of| of.facts.slot == *slot) else {
+    let Some(target) = running.list_targets_in_slot().next() else {
         return Some(retry(running, "the pod is no target of the policy".into()));
     };
     let has_signed = running.ctx.fleet().has_signed(&running.policy_key(), &target.pod);

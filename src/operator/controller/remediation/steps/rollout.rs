@@ -5,18 +5,14 @@ use mainstay_core::{
     remediation::{Observation, Outcome},
 };
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action};
 
-pub(super) struct Rollout;
+pub(super) async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
+    let Some(action) = &running.object.spec.action.rollout else { return no_action() };
+    running.remove_target(action.method, resource_version).await
+}
 
-impl Perform for Rollout {
-    async fn act(running: &RunningRemediation<'_>, resource_version: &str) -> Outcome {
-        let Some(action) = &running.object.spec.action.rollout else { return no_action() };
-        running.remove_target(action.method, resource_version).await
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        let target = &running.object.spec.target;
-        running.observe_release(&|pod: &PodView| pod.name == target.pod && pod.uid != target.uid)
-    }
+pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
+    let target = &running.object.spec.target;
+    running.observe_release(&|pod: &PodView| pod.name == target.pod && pod.uid != target.uid)
 }

@@ -6,61 +6,53 @@ use mainstay_core::{
 };
 use mainstay_resources::{StandbyAction, policy::Role};
 
-use super::{Perform, RunningRemediation, no_action};
+use super::{RunningRemediation, no_action, wait_or_fail};
 use crate::cluster::{self, Replicas};
 
 /// A pod that has not ended this long (milliseconds) after its grace period is stuck, and its process is killed.
 const ENDS_WITHIN: u64 = 30_000;
 
-pub(super) struct Standby;
+pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
+    let Some(action) = &running.object.spec.action.standby else { return no_action() };
+    running.answered(match read_both(running, action).await {
+        Ok((from, _)) if from.wanted > 1 => cluster::Outcome::Refused(format!(
+            "{} has {} replicas, and a standby replaces one",
+            action.from, from.wanted
+        )),
+        Ok((from, _)) => cluster::scale(&running.ctx.clients.actuator, from, 0).await,
+        Err(outcome) => outcome,
+    })
+}
 
-impl Perform for Standby {
-    async fn act(running: &RunningRemediation<'_>, _: &str) -> Outcome {
-        let Some(action) = &running.object.spec.action.standby else { return no_action() };
-        running.answered(match read_both(running, action).await {
-            Ok((from, _)) if from.wanted > 1 => cluster::Outcome::Refused(format!(
-                "{} has {} replicas, and a standby replaces one",
-                action.from, from.wanted
-            )),
-            Ok((from, _)) => cluster::scale(&running.ctx.clients.actuator, from, 0).await,
-            Err(outcome) => outcome,
-        })
+pub(super) async fn advance(running: &RunningRemediation<'_>) -> Progress {
+    let Some(action) = &running.object.spec.action.standby else { return Progress::Done };
+    let (from, to) = match read_both(running, action).await {
+        Ok(both) => both,
+        Err(outcome) => return Progress::Waits(outcome.to_string()),
+    };
+    if from.wanted > 0 {
+        // Before it has been seen at zero, a late write may still arrive.
+        let why = format!("{} is not at zero replicas: leave `replicas` out of its manifest", action.from);
+        return wait_or_fail(running.since_action() < ENDS_WITHIN, why);
     }
+    if let Some(pod) = find_running_pod(running, action).await {
+        return Progress::Waits(format!("{pod} has not ended yet"));
+    }
+    let replicas = to.wanted.max(1);
+    match cluster::scale(&running.ctx.clients.actuator, to, replicas).await {
+        cluster::Outcome::Done => Progress::Done,
+        outcome => Progress::Waits(format!("{} could not be scaled: {outcome}", action.to)),
+    }
+}
 
-    async fn advance(running: &RunningRemediation<'_>, _: u8) -> Progress {
-        let Some(action) = &running.object.spec.action.standby else { return Progress::Done };
-        let (from, to) = match read_both(running, action).await {
-            Ok(both) => both,
-            Err(outcome) => return Progress::Waits(outcome.to_string()),
-        };
-        if from.wanted > 0 {
-            // Before it has been seen at zero, a late write may still arrive.
-            let why = format!("{} is not at zero replicas: leave `replicas` out of its manifest", action.from);
-            return if running.since_action() < ENDS_WITHIN {
-                Progress::Waits(why)
-            } else {
-                Progress::Failed(why)
-            };
-        }
-        if let Some(pod) = find_running_pod(running, action).await {
-            return Progress::Waits(format!("{pod} has not ended yet"));
-        }
-        let replicas = to.wanted.max(1);
-        match cluster::scale(&running.ctx.clients.actuator, to, replicas).await {
-            cluster::Outcome::Done => Progress::Done,
-            outcome => Progress::Waits(format!("{} could not be scaled: {outcome}", action.to)),
-        }
-    }
-
-    async fn observe(running: &RunningRemediation<'_>) -> Observation {
-        let action = running.object.spec.action.standby.as_ref();
-        let fits = |pod: &_| action.is_some_and(|action| belongs_to(pod, action.kind, &action.to));
-        running.ctx.fleet().observe_pod(
-            &running.policy_key(),
-            &|pod| fits(pod) && !pod.terminating,
-            running.ctx.clock.mono(),
-        )
-    }
+pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
+    let action = running.object.spec.action.standby.as_ref();
+    let fits = |pod: &_| action.is_some_and(|action| belongs_to(pod, action.kind, &action.to));
+    running.ctx.fleet().observe_pod(
+        &running.policy_key(),
+        &|pod| fits(pod) && !pod.terminating,
+        running.ctx.clock.mono(),
+    )
 }
 
 /// Nothing is stopped unless the other workload can be read too, and has no key of its own.

@@ -9,11 +9,11 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     Confirmation, Duration, Family, PREPARE_CONTAINER, Phase, RESYNC_ORDERS, ResyncAction, ResyncOrder,
-    SigningState, TrustedBlock,
+    ResyncReport, SigningState, TrustedBlock,
 };
 use mainstay_telemetry::cometbft::common_block;
 
-use super::{RunningRemediation, current_pod, evict, find_objection, trial, written};
+use super::{RunningRemediation, evict, find_objection, trial, written};
 use crate::cluster::{self, Failed, Outcome, resync_orders::Orders};
 
 /// So many nodes are asked for the trusted block.
@@ -43,7 +43,7 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
         .and_then(|policy| policy.escalation.resync.as_ref())
         .is_some_and(|step| step.discard_history);
     order.may_have_history =
-        !order.discard_history && !policy.as_ref().zip(current_pod(running)).is_some_and(has_no_history);
+        !order.discard_history && !policy.as_ref().zip(running.current_pod()).is_some_and(has_no_history);
     order.trusted_block = find_trusted_block(running).await;
     let is_of_a_user = |order: ResyncOrder| {
         order.put_back.is_some()
@@ -60,8 +60,7 @@ pub(super) async fn write_order(running: &RunningRemediation<'_>, action: &Resyn
 }
 
 fn find_signing_state(running: &RunningRemediation<'_>) -> Option<SigningState> {
-    let mut targets = running.snapshot()?.targets.into_iter();
-    targets.find(|target| target.facts.uid == running.object.spec.target.uid)?.facts.signing_state
+    running.find_target()?.facts.signing_state
 }
 
 /// From healthy pods, and else from the references. Their addresses may have a secret, so they are not passed on.
@@ -116,7 +115,7 @@ pub(super) async fn evict_pod(running: &RunningRemediation<'_>) -> Result<Progre
 
 /// `None` once the replacement has the new data.
 pub(super) fn check(running: &RunningRemediation<'_>, pod: &PodView) -> Option<Observation> {
-    match pod.details.resync_report.as_ref().filter(|report| report.id == running.uid) {
+    match find_report(pod, &running.uid) {
         Some(report) => {
             report.failure.as_ref().map(|why| Observation::Failed(format!("{PREPARE_CONTAINER}: {why}")))
         }
@@ -142,20 +141,20 @@ pub(super) fn mention_old_data(running: &RunningRemediation<'_>, pod: &PodView, 
     }
 }
 
+/// What the init container of a pod reports about this order.
+fn find_report<'a>(pod: &'a PodView, order: &str) -> Option<&'a ResyncReport> {
+    pod.details.resync_report.as_deref().filter(|report| report.id == order)
+}
+
 fn has_carried_out(running: &RunningRemediation<'_>, order: &ResyncOrder) -> bool {
-    current_pod(running)
-        .is_some_and(|pod| pod.details.resync_report.as_ref().is_some_and(|report| report.id == order.id))
+    running.current_pod().is_some_and(|pod| find_report(&pod, &order.id).is_some())
 }
 
 /// Orders the old data back if the node fails with the new ones too; `None` if there is nothing to undo.
 async fn undo_trial(running: &RunningRemediation<'_>) -> Result<Option<Outcome>, Failed> {
     let (actuator, uid) = (&running.ctx.clients.actuator, &running.uid);
-
     let has_new_data = |pod: &PodView| {
-        pod.details
-            .resync_report
-            .as_ref()
-            .is_some_and(|report| report.id == *uid && report.old_data.iter().any(|old| old.id == *uid))
+        find_report(pod, uid).is_some_and(|report| report.old_data.iter().any(|old| old.id == *uid))
     };
     let Some(pod) = trial::find_failing_pod(running).filter(|pod| has_new_data(pod)) else {
         return Ok(None);
@@ -186,7 +185,7 @@ pub(super) async fn end_order(running: &RunningRemediation<'_>) -> Result<Outcom
     }
     // The init container of 0.2.0 has not looked whether it set an archive aside, and no command shows that it has
     // brought all history back.
-    let needs_a_user = current_pod(running).is_none_or(|pod| {
+    let needs_a_user = running.current_pod().is_none_or(|pod| {
         running.snapshot().is_none_or(|snapshot| snapshot.policy.explain_history(&pod).is_some())
             || pod.details.resync_report.as_ref().is_none_or(|report| report.methods.is_none())
     });

@@ -1,10 +1,13 @@
 //! Gives a replica another volume. A `StatefulSet` makes a deleted claim again at once, so Mainstay does not race it: it
 //! reserves the new volume for the claim's name. Each change first reads whether it is made, so that it can be repeated.
 
-use mainstay_core::remediation::{Observation, Progress};
+use mainstay_core::{
+    remediation::{Observation, Progress},
+    snapshot::Claim,
+};
 use mainstay_resources::{ClaimRef, RestartMethod, VolumeSwap};
 
-use super::{RunningRemediation, current_pod, evict, find_objection, retry, time_in_stage, trial, written};
+use super::{RunningRemediation, evict, find_objection, retry, time_in_stage, trial, wait_or_fail, written};
 use crate::cluster::{self, Failed, JobState, Outcome, StagingClaim, Volume};
 
 /// A driver that has not made the volume by then (milliseconds) will not.
@@ -41,11 +44,7 @@ async fn prepare_new_volume(running: &RunningRemediation<'_>, swap: &VolumeSwap)
     };
     if claim.capacity.is_none() {
         let why = format!("claim {} gets no volume from snapshot {}: read its events", staging.name, swap.name);
-        return Ok(if time_in_stage(running) < BOUND_WITHIN {
-            Progress::Waits(why)
-        } else {
-            Progress::Failed(why)
-        });
+        return Ok(wait_or_fail(time_in_stage(running) < BOUND_WITHIN, why));
     }
     let (Some(cron_job), Some(revision)) = (&swap.cron_job, &swap.revision) else { return Ok(Progress::Done) };
     Ok(match cluster::read_job(actuator, &running.key.namespace, &running.key.name, &running.uid).await? {
@@ -122,10 +121,14 @@ async fn reserve_new_volume(running: &RunningRemediation<'_>, swap: &VolumeSwap)
     })
 }
 
+/// The replica's claim: the old one, or the next of its name.
+async fn read_claim(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Result<Option<Claim>, Failed> {
+    cluster::read_claim(&running.ctx.clients.actuator, &running.key.namespace, &swap.claim.name).await
+}
+
 /// Whether the old claim is there and not being deleted. After that, any end of the pod completes the swap.
 async fn has_old_claim(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Result<bool, Failed> {
-    let claim =
-        cluster::read_claim(&running.ctx.clients.actuator, &running.key.namespace, &swap.claim.name).await?;
+    let claim = read_claim(running, swap).await?;
     Ok(claim.is_some_and(|claim| claim.uid == swap.claim.uid && !claim.is_terminating))
 }
 
@@ -141,7 +144,7 @@ async fn delete_old_claim(running: &RunningRemediation<'_>, swap: &VolumeSwap) -
     if let Some(objection) = find_objection(running) {
         return Ok(objection);
     }
-    let Some(pod) = current_pod(running) else { return Ok(retry(running, "the replica has no pod".into())) };
+    let Some(pod) = running.current_pod() else { return Ok(retry(running, "the replica has no pod".into())) };
     let Some(template) = cluster::read_claim_template(actuator, &pod, &swap.claim.name).await? else {
         return Ok(retry(running, format!("no StatefulSet would make claim {} again", swap.claim.name)));
     };
@@ -153,11 +156,8 @@ async fn delete_old_claim(running: &RunningRemediation<'_>, swap: &VolumeSwap) -
     if allowed != Outcome::Done {
         return Ok(written(running, "the pod cannot be evicted", &allowed));
     }
-    Ok(written(
-        running,
-        "the claim cannot be deleted",
-        &cluster::delete_claim(actuator, namespace, &swap.claim).await,
-    ))
+    let deleted = cluster::delete_claim(actuator, namespace, &swap.claim).await;
+    Ok(written(running, "the claim cannot be deleted", &deleted))
 }
 
 /// Whichever pod has the old claim: the target may have been replaced while the new volume was made.
@@ -165,7 +165,7 @@ async fn evict_pod(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Advan
     let (actuator, namespace) = (&running.ctx.clients.actuator, &running.key.namespace);
     // The pod is read first, so that it is not the one with the new claim.
     let pod = cluster::read_pod(actuator, namespace, &running.object.spec.target.pod).await?;
-    let claim = cluster::read_claim(actuator, namespace, &swap.claim.name).await?;
+    let claim = read_claim(running, swap).await?;
     Ok(match pod.filter(|pod| !pod.terminating && claim.is_some_and(|claim| claim.uid == swap.claim.uid)) {
         Some(pod) => evict(running, &pod).await,
         None => Progress::Done,
@@ -174,7 +174,7 @@ async fn evict_pod(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Advan
 
 /// `None` once the replica's claim has the new volume.
 pub(super) async fn check(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Option<Observation> {
-    let claim = cluster::read_claim(&running.ctx.clients.actuator, &running.key.namespace, &swap.claim.name).await;
+    let claim = read_claim(running, swap).await;
     let (claim, old) = match (claim, read_volumes(running, swap).await) {
         (Ok(claim), Ok((old, _))) => (claim.filter(|of| of.uid != swap.claim.uid && !of.volume.is_empty()), old),
         (Err(error), _) | (_, Err(error)) => return Some(Observation::Unknown(error.to_string())),
@@ -190,16 +190,19 @@ pub(super) async fn check(running: &RunningRemediation<'_>, swap: &VolumeSwap) -
     }
 }
 
+/// For a change after which the clean-up has to be repeated, also if it was made.
+fn unfinished(outcome: Outcome, state: &str) -> Outcome {
+    if outcome == Outcome::Done { Outcome::Moved(state.into()) } else { outcome }
+}
+
 /// Swaps the volumes back, in the same order of changes. `None` if that is not due, or over.
 async fn undo_trial(running: &RunningRemediation<'_>, swap: &VolumeSwap) -> Result<Option<Outcome>, Failed> {
     let (actuator, namespace, name) = (&running.ctx.clients.actuator, &running.key.namespace, &swap.claim.name);
     let (Some(old), Some(new)) = read_volumes(running, swap).await? else { return Ok(None) };
-    let go_on = |outcome: Outcome| {
-        Some(if outcome == Outcome::Done { Outcome::Moved("the old volume returns".into()) } else { outcome })
-    };
+    let go_on = |outcome| Some(unfinished(outcome, "the old volume returns"));
     // The pod is read first, so that it is not the one with the next claim.
     let pod = cluster::read_pod(actuator, namespace, &running.object.spec.target.pod).await?;
-    let claim = cluster::read_claim(actuator, namespace, name).await?.filter(|claim| claim.volume == new.name());
+    let claim = read_claim(running, swap).await?.filter(|claim| claim.volume == new.name());
     let Some((claim, pod)) = claim.zip(pod).filter(|(_, pod)| !pod.terminating) else { return Ok(None) };
     if !old.is_reserved() {
         let template = cluster::read_claim_template(actuator, &pod, name).await?;
@@ -233,7 +236,7 @@ pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap
         return Ok(outcome);
     }
     let is_undone = has_old_claim(running, swap).await?;
-    let claim = cluster::read_claim(actuator, &running.key.namespace, &swap.claim.name).await?;
+    let claim = read_claim(running, swap).await?;
     // It would stay reserved, and some later claim would get its outdated data.
     let bound = claim.filter(|claim| !claim.is_terminating && !claim.volume.is_empty());
     let is_left_over = |volume: &Volume| {
@@ -241,13 +244,7 @@ pub(super) async fn clean_up(running: &RunningRemediation<'_>, swap: &VolumeSwap
             && volume.is_reserved()
             && volume.claim() == swap.claim.name
     };
-    let go_on = |outcome: Outcome| {
-        if outcome == Outcome::Done {
-            Outcome::Moved("the unused volume is no longer reserved".into())
-        } else {
-            outcome
-        }
-    };
+    let go_on = |outcome| unfinished(outcome, "the unused volume is no longer reserved");
     Ok(match read_volumes(running, swap).await? {
         (_, Some(new)) if is_left_over(&new) => {
             go_on(new.refer_to(actuator, &staging(running).name, Some(uid)).await)

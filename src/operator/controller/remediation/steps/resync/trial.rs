@@ -9,7 +9,7 @@ use mainstay_core::{
 };
 use mainstay_resources::Phase;
 
-use super::{CRASHES, REFUSED_FOR, RunningRemediation, current_pod, is_stuck_again, time_in_stage};
+use super::{CRASHES, REFUSED_FOR, RunningRemediation, is_stuck_again, time_in_stage};
 use crate::cluster::{self, Failed, Outcome};
 
 pub(super) fn is_trial(running: &RunningRemediation<'_>) -> bool {
@@ -22,7 +22,7 @@ pub(super) fn has_failed(running: &RunningRemediation<'_>) -> bool {
 
 /// The replacement, if it crashes or stands with the new data too. One that only syncs slowly keeps them.
 pub(super) fn find_failing_pod(running: &RunningRemediation<'_>) -> Option<Arc<PodView>> {
-    current_pod(running).filter(|pod| {
+    running.current_pod().filter(|pod| {
         has_failed(running)
             && !pod.terminating
             && !precedes_new_data(running)
