@@ -4,9 +4,11 @@
 //! may not be signed gets a refusal, because a signer that does not answer would freeze its node.
 
 use super::{
-    double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
+    double_sign_guard::{DoubleSignGuard, SigningDecision, SigningRequest},
     key::Signature,
-    privval::{Proposal, Reply, Request, Timestamp, Vote, canonical, canonical::Signed, request::Unfit},
+    privval::{
+        BlockId, Place, Proposal, Reply, Request, Timestamp, Vote, canonical, canonical::Signed, request::Unfit,
+    },
 };
 
 /// One key on one chain.
@@ -72,51 +74,39 @@ impl Validator {
                 Ok(()) => reply(Reply::PubKey(&self.public_key), Outcome::PubKey),
                 Err(Refusal { outcome, why }) => reply(Reply::NoPubKey(&why), outcome),
             },
-            Request::Vote { chain, vote } => match self.vote(chain, &vote, double_sign_guard) {
-                Ok((outcome, time)) => (outcome, Some(Approved::Vote(Vote { time, ..vote }))),
-                Err(Refusal { outcome, why }) => reply(Reply::NoVote(&why), outcome),
-            },
-            Request::Proposal { chain, proposal } => match self.proposal(chain, &proposal, double_sign_guard) {
-                Ok((outcome, time)) => (outcome, Some(Approved::Proposal(Proposal { time, ..proposal }))),
-                Err(Refusal { outcome, why }) => reply(Reply::NoProposal(&why), outcome),
-            },
+            Request::Vote { chain, vote } => {
+                let write_at = |time| canonical::vote(&self.chain, &Vote { time, ..vote.clone() });
+                match self.ask(chain, vote.place(), vote.block, vote.time, write_at, double_sign_guard) {
+                    Ok((outcome, time)) => (outcome, Some(Approved::Vote(Vote { time, ..vote }))),
+                    Err(Refusal { outcome, why }) => reply(Reply::NoVote(&why), outcome),
+                }
+            }
+            Request::Proposal { chain, proposal } => {
+                let write_at = |time| canonical::proposal(&self.chain, &Proposal { time, ..proposal.clone() });
+                match self.ask(chain, proposal.place(), proposal.block, proposal.time, write_at, double_sign_guard)
+                {
+                    Ok((outcome, time)) => (outcome, Some(Approved::Proposal(Proposal { time, ..proposal }))),
+                    Err(Refusal { outcome, why }) => reply(Reply::NoProposal(&why), outcome),
+                }
+            }
         }
     }
 
-    /// Whether a vote is signed, and with which time.
-    fn vote<A: DoubleSignGuard>(
+    /// Whether a vote or a proposal is signed, and with which time. `write_at` gives its sign-bytes at a time.
+    fn ask(
         &self,
         chain: &str,
-        vote: &Vote<'_>,
-        double_sign_guard: &mut A,
+        place: Result<Place, Unfit>,
+        block: BlockId<'_>,
+        time: Timestamp,
+        write_at: impl Fn(Timestamp) -> Vec<u8>,
+        double_sign_guard: &mut impl DoubleSignGuard,
     ) -> Result<(Outcome, Timestamp), Refusal> {
         self.of_chain(chain)?;
-        let place = vote.place()?;
-        let sign_bytes = canonical::vote(&self.chain, vote);
-        match double_sign_guard.vote(&VoteRequest { place, vote, sign_bytes: &sign_bytes }) {
-            SigningDecision::Sign => Ok((Outcome::Signed, vote.time)),
-            SigningDecision::SignAgain(earlier) => {
-                again(&earlier, |time| canonical::vote(&self.chain, &Vote { time, ..vote.clone() }))
-            }
-            SigningDecision::Refuse(why) => Err(Refusal { outcome: Outcome::Refused, why }),
-        }
-    }
-
-    /// Whether a proposal is signed, and with which time.
-    fn proposal<A: DoubleSignGuard>(
-        &self,
-        chain: &str,
-        proposal: &Proposal<'_>,
-        double_sign_guard: &mut A,
-    ) -> Result<(Outcome, Timestamp), Refusal> {
-        self.of_chain(chain)?;
-        let place = proposal.place()?;
-        let sign_bytes = canonical::proposal(&self.chain, proposal);
-        match double_sign_guard.proposal(&ProposalRequest { place, proposal, sign_bytes: &sign_bytes }) {
-            SigningDecision::Sign => Ok((Outcome::Signed, proposal.time)),
-            SigningDecision::SignAgain(earlier) => {
-                again(&earlier, |time| canonical::proposal(&self.chain, &Proposal { time, ..proposal.clone() }))
-            }
+        let request = SigningRequest { place: place?, block, time, sign_bytes: &write_at(time) };
+        match double_sign_guard.decide(&request) {
+            SigningDecision::Sign => Ok((Outcome::Signed, time)),
+            SigningDecision::SignAgain(earlier) => again(&earlier, write_at),
             SigningDecision::Refuse(why) => Err(Refusal { outcome: Outcome::Refused, why }),
         }
     }

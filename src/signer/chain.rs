@@ -2,10 +2,7 @@
 //! commits that renew its heights. Safety depends only on the last, which [`LightClient`] verifies. The others detect another
 //! signer with the same key, and confirm heights that are far above the reserved ones.
 
-use std::{
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::time::Duration;
 
 use mainstay_net::{BODY_CAP, Client, Deadline, Failure};
 use mainstay_signing::{Height, Term};
@@ -15,7 +12,7 @@ use tracing::{info, warn};
 use super::{
     commit::{self, Nothing},
     counts::Counts,
-    durable_guard::{DurableGuard, lock},
+    durable_guard::{SharedGuard, lock},
     first_signature::Look,
     follow::rest,
     light_client::{LightClient, Unverified},
@@ -67,7 +64,7 @@ impl Chain {
     /// Reads the chain every `every`, and when the guard requests it, until `stop`.
     pub async fn watch<M: Medium>(
         &mut self,
-        guard: &Arc<Mutex<DurableGuard<M>>>,
+        guard: &SharedGuard<M>,
         every: Duration,
         counts: &Counts,
         stop: &CancellationToken,
@@ -107,7 +104,7 @@ impl Chain {
     }
 
     /// Reads the head once, and the new commits at reserved heights.
-    pub async fn look<M: Medium>(&mut self, guard: &Arc<Mutex<DurableGuard<M>>>) -> Result<(), Unseen> {
+    pub async fn look<M: Medium>(&mut self, guard: &SharedGuard<M>) -> Result<(), Unseen> {
         let head = commit::head(&self.network, &self.ask("/status").await?)?;
         lock(guard).head(Height(head));
         let verified = self.verify(guard, Height(head)).await;
@@ -115,11 +112,7 @@ impl Chain {
         Ok(verified?)
     }
 
-    async fn verify<M: Medium>(
-        &mut self,
-        guard: &Arc<Mutex<DurableGuard<M>>>,
-        head: Height,
-    ) -> Result<(), Unverified> {
+    async fn verify<M: Medium>(&mut self, guard: &SharedGuard<M>, head: Height) -> Result<(), Unverified> {
         let Some((term, trusted, depth)) = lock(guard).find_commits_to_verify() else { return Ok(()) };
         let known = if self.verified.0 == term { self.verified.1 } else { Height(0) };
         let client = LightClient { client: &self.client, node: &self.url, chain: &self.network, key: self.public };
@@ -134,7 +127,7 @@ impl Chain {
 
     async fn find_foreign_signatures<M: Medium>(
         &mut self,
-        guard: &Arc<Mutex<DurableGuard<M>>>,
+        guard: &SharedGuard<M>,
         head: u64,
     ) -> Result<(), Unseen> {
         let Some(hold) = lock(guard).own() else {

@@ -1,25 +1,14 @@
 //! PURE. The interface between the protocol, which has the socket and the key, and the guard, which knows the signed and the
 //! reserved heights and decides about each signature.
 
-use super::privval::{Place, Proposal, Vote};
+use super::privval::{BlockId, Place, Timestamp};
 
-/// A request to sign a valid vote of the signer's chain.
+/// A request to sign a valid vote or proposal of the signer's chain. If a vote is signed, its extension is signed too.
 #[derive(Clone, Copy, Debug)]
-pub struct VoteRequest<'a> {
-    /// Height, round, and prevote or precommit.
+pub struct SigningRequest<'a> {
     pub place: Place,
-    /// If the vote is signed, its extension is signed too.
-    pub vote: &'a Vote<'a>,
-    /// The bytes that [`SigningDecision::Sign`] signs.
-    pub sign_bytes: &'a [u8],
-}
-
-/// A request to sign a valid proposal of the signer's chain.
-#[derive(Clone, Copy, Debug)]
-pub struct ProposalRequest<'a> {
-    /// Height, round, and [`Step::Propose`](super::privval::Step::Propose).
-    pub place: Place,
-    pub proposal: &'a Proposal<'a>,
+    pub block: BlockId<'a>,
+    pub time: Timestamp,
     /// The bytes that [`SigningDecision::Sign`] signs.
     pub sign_bytes: &'a [u8],
 }
@@ -43,6 +32,5 @@ pub enum SigningDecision {
 /// The node's consensus waits for each decision: it may take as long as a small write to a disk, but must not wait for the
 /// network.
 pub trait DoubleSignGuard {
-    fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision;
-    fn proposal(&mut self, request: &ProposalRequest<'_>) -> SigningDecision;
+    fn decide(&mut self, request: &SigningRequest<'_>) -> SigningDecision;
 }

@@ -17,12 +17,12 @@ use tracing::{error, info, warn};
 use super::{
     commit::Precommit,
     counts::Counts,
-    double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest},
+    double_sign_guard::{DoubleSignGuard, SigningDecision, SigningRequest},
     first_signature::{First, Look},
     light_client::Verified,
     messages,
     operator_wait::OperatorWait,
-    privval::{self, BlockId, Place, Timestamp, canonical::Signed},
+    privval::{Place, Step, canonical::Signed},
     signature_log::{Line, SignatureLog},
     store::{Found, Kept, Medium, Store},
 };
@@ -36,6 +36,9 @@ const REMEMBERED: usize = 1000;
 const BLOCK_WITHIN: u64 = 2_000;
 /// How often requests for heights beyond the chain are logged (milliseconds).
 const WARN_EVERY: u64 = 60_000;
+
+/// The guard as the node's requests and the readers of the record and of the chain share it. See [`lock`].
+pub type SharedGuard<M> = Arc<std::sync::Mutex<DurableGuard<M>>>;
 
 #[derive(Debug)]
 pub struct DurableGuard<M> {
@@ -77,13 +80,6 @@ pub struct DurableGuard<M> {
     /// Notified when the chain should be read early.
     wanted: Arc<Notify>,
     operator_wait: OperatorWait,
-}
-
-struct Asked<'a> {
-    place: Place,
-    block: &'a BlockId<'a>,
-    time: Timestamp,
-    sign_bytes: &'a [u8],
 }
 
 impl<M: Medium> DurableGuard<M> {
@@ -357,15 +353,11 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    fn rule(&mut self, asked: &Asked<'_>) -> SigningDecision {
+    fn rule(&mut self, asked: &SigningRequest<'_>) -> SigningDecision {
         let Ok(signed) = Signed::read(asked.sign_bytes) else {
             return SigningDecision::Refuse("the sign-bytes are malformed".into());
         };
-        let at = Hrs {
-            height: Height(asked.place.height),
-            round: asked.place.round,
-            step: messages::step(asked.place.step),
-        };
+        let at = Hrs { height: Height(asked.place.height), round: asked.place.round, step: asked.place.step };
         let content = Content { what: signed.content(), when: asked.time.in_nanos() };
         self.update_reach();
         let (next, answer) = decide(&self.gate, &signing::Request::Sign(Ask { at, content }), &self.limits);
@@ -419,9 +411,9 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    fn remember(&mut self, asked: &Asked<'_>) {
+    fn remember(&mut self, asked: &SigningRequest<'_>) {
         let Place { height, round, step } = asked.place;
-        if step == privval::Step::Precommit {
+        if step == Step::Precommit {
             if self.made.len() == REMEMBERED {
                 self.made.pop_front();
             }
@@ -432,7 +424,7 @@ impl<M: Medium> DurableGuard<M> {
         }
     }
 
-    fn line(&self, asked: &Asked<'_>, at: Hrs, content: Content) -> Line {
+    fn line(&self, asked: &SigningRequest<'_>, at: Hrs, content: Content) -> Line {
         let term = self.gate.hold().map_or_default(|hold| hold.term);
         Line {
             at: (self.now)(),
@@ -458,15 +450,9 @@ impl<M: Medium> DurableGuard<M> {
     }
 }
 
-impl<M: Medium> DoubleSignGuard for Arc<std::sync::Mutex<DurableGuard<M>>> {
-    fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision {
-        let VoteRequest { place, vote, sign_bytes } = *request;
-        lock(self).rule(&Asked { place, block: &vote.block, time: vote.time, sign_bytes })
-    }
-
-    fn proposal(&mut self, request: &ProposalRequest<'_>) -> SigningDecision {
-        let ProposalRequest { place, proposal, sign_bytes } = *request;
-        lock(self).rule(&Asked { place, block: &proposal.block, time: proposal.time, sign_bytes })
+impl<M: Medium> DoubleSignGuard for SharedGuard<M> {
+    fn decide(&mut self, request: &SigningRequest<'_>) -> SigningDecision {
+        lock(self).rule(request)
     }
 }
 

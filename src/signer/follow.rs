@@ -1,9 +1,6 @@
 //! Reads the signing record periodically and writes the guard's changes to it. Requests of the node never wait for this.
 
-use std::{
-    sync::{Arc, Mutex},
-    time::Duration,
-};
+use std::time::Duration;
 
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
@@ -11,7 +8,7 @@ use tracing::{info, warn};
 
 use super::{
     counts::Counts,
-    durable_guard::{DurableGuard, lock},
+    durable_guard::{SharedGuard, lock},
     registry::{Registry, RegistryError},
     store::Medium,
 };
@@ -25,7 +22,7 @@ const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reads the record every `every` until `stop`, then releases the unused reserved heights and returns.
 pub async fn follow<M: Medium, R: Registry>(
-    guard: &Arc<Mutex<DurableGuard<M>>>,
+    guard: &SharedGuard<M>,
     registry: &R,
     every: Duration,
     counts: &Counts,
@@ -67,11 +64,7 @@ pub(super) async fn rest(least: Duration, every: Duration, hurry: &Notify) {
 }
 
 /// Writes the last changes of a process that shuts down. Returns whether that succeeded within the time.
-pub async fn give_back<M: Medium, R: Registry>(
-    guard: &Arc<Mutex<DurableGuard<M>>>,
-    registry: &R,
-    within: Duration,
-) -> bool {
+pub async fn give_back<M: Medium, R: Registry>(guard: &SharedGuard<M>, registry: &R, within: Duration) -> bool {
     let written = async {
         loop {
             match settle(guard, registry).await {
@@ -86,18 +79,12 @@ pub async fn give_back<M: Medium, R: Registry>(
 }
 
 /// Reads the record once and writes what has changed, with a limited number of writes: the next read continues.
-pub async fn look<M: Medium, R: Registry>(
-    guard: &Arc<Mutex<DurableGuard<M>>>,
-    registry: &R,
-) -> Result<(), RegistryError> {
+pub async fn look<M: Medium, R: Registry>(guard: &SharedGuard<M>, registry: &R) -> Result<(), RegistryError> {
     settle(guard, registry).await.map(drop)
 }
 
 /// Like [`look`]; returns whether nothing is left to be written.
-async fn settle<M: Medium, R: Registry>(
-    guard: &Arc<Mutex<DurableGuard<M>>>,
-    registry: &R,
-) -> Result<bool, RegistryError> {
+async fn settle<M: Medium, R: Registry>(guard: &SharedGuard<M>, registry: &R) -> Result<bool, RegistryError> {
     let mut seen = registry.read().await?;
     for _ in 0..WRITES {
         // An identity that was never adopted has no record, and one that has lost its record has nothing new.

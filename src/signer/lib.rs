@@ -63,7 +63,7 @@ mod supervise;
 pub use answer::Outcome;
 pub use counts::Counts;
 pub use dial::{converse, dial};
-pub use double_sign_guard::{DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest};
+pub use double_sign_guard::{DoubleSignGuard, SigningDecision, SigningRequest};
 pub use key::Key;
 pub use key_store::Signer;
 pub use state::State;

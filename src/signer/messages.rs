@@ -6,8 +6,6 @@ use mainstay_signing::{
 };
 use tracing::{error, info, warn};
 
-use super::privval;
-
 /// Logs the role of this process.
 pub(super) fn part(part: &Part) {
     match part {
@@ -75,15 +73,6 @@ pub(super) fn far(height: Height, head: Option<Height>, reach: Height) {
             "the node requests a height far above the start of this process, and its RPC has not reported a head: refused, \
              and the ceiling is not raised for it; set the node's RPC with --rpc"
         );
-    }
-}
-
-/// Converts a step of the socket's protocol to one of the signing rules.
-pub(super) const fn step(step: privval::Step) -> Step {
-    match step {
-        privval::Step::Propose => Step::Propose,
-        privval::Step::Prevote => Step::Prevote,
-        privval::Step::Precommit => Step::Precommit,
     }
 }
 

@@ -1,5 +1,6 @@
 //! PURE. The node's requests, and the validation of votes and proposals.
 
+pub use mainstay_signing::signing::Step;
 use prost::{Message as _, encoding::decode_key};
 use tendermint_proto::v0_38::privval::{Message, message::Sum};
 
@@ -62,14 +63,6 @@ impl Unknown {
             Self::Request(_) => "other",
         }
     }
-}
-
-/// A step of a round, in the order in which a validator goes through them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Step {
-    Propose,
-    Prevote,
-    Precommit,
 }
 
 /// Height, round and step of a signature, ordered by time.

@@ -74,20 +74,11 @@ fn each_height_round_and_step_is_signed_at_most_once() {
     }
     assert_state_and_log_agree(&signer, &signatures);
     let accepted: u64 =
-        [Step::Propose, Step::Prevote, Step::Precommit].map(|step| signed_at(&signer, step)).iter().sum();
+        [Step::Propose, Step::Prevote, Step::Precommit].map(|step| signer.counts.signed_so_far(step)).iter().sum();
     let refused: u64 =
         [Refusal::Behind, Refusal::Conflict].map(|why| signer.counts.refused_so_far(why)).iter().sum();
     assert_eq!((accepted + refused, accepted), (asked, signatures.places().len() as u64));
     assert!(accepted > 3, "{accepted} signed");
-}
-
-fn signed_at(signer: &SteppedSigner, step: Step) -> u64 {
-    use mainstay_signing::signing::Step as Of;
-    signer.counts.signed_so_far(match step {
-        Step::Propose => Of::Propose,
-        Step::Prevote => Of::Prevote,
-        Step::Precommit => Of::Precommit,
-    })
 }
 
 #[test]

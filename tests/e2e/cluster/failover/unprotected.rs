@@ -14,8 +14,8 @@ use std::{
 
 use mainstay_core::encoding::to_hex;
 use mainstay_signer::{
-    Counts, DoubleSignGuard, Key, ProposalRequest, Signer, SigningDecision, VoteRequest, dial,
-    privval::{BlockId, Place, Step, Timestamp},
+    Counts, DoubleSignGuard, Key, Signer, SigningDecision, SigningRequest, dial,
+    privval::{Place, Step},
     signature_log::SignatureLog,
 };
 use mainstay_test_support::cluster::control::{apply, component_pid, now, wait_for};
@@ -51,8 +51,9 @@ struct PlainSigner {
     signature_log: SignatureLog,
 }
 
-impl PlainSigner {
-    fn rule(&mut self, place: Place, block: &BlockId<'_>, time: Timestamp) -> SigningDecision {
+impl DoubleSignGuard for PlainSigner {
+    fn decide(&mut self, request: &SigningRequest<'_>) -> SigningDecision {
+        let SigningRequest { place, block, time, .. } = *request;
         let Permit { signs, floor } = &self.permit;
         let may = signs.load(Ordering::Relaxed) && place.height > floor.load(Ordering::Relaxed);
         if !may || self.last.is_some_and(|last| place <= last) {
@@ -75,20 +76,10 @@ impl PlainSigner {
             }
             .into(),
             block: (!block.is_nil()).then(|| to_hex(block.hash)),
-            timestamp: i128::from(time.seconds()) * 1_000_000_000 + i128::from(time.nanos()),
+            timestamp: time.in_nanos(),
         };
         self.signature_log.add(&line).expect("a line");
         SigningDecision::Sign
-    }
-}
-
-impl DoubleSignGuard for PlainSigner {
-    fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision {
-        self.rule(request.place, &request.vote.block, request.vote.time)
-    }
-
-    fn proposal(&mut self, request: &ProposalRequest<'_>) -> SigningDecision {
-        self.rule(request.place, &request.proposal.block, request.proposal.time)
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use kube::Client;
 use mainstay_operator::cluster::signing::{read_identity, write_record};
 use mainstay_signer::{
-    Counts, DoubleSignGuard, VoteRequest,
+    Counts, DoubleSignGuard, SigningRequest,
     durable_guard::{DurableGuard, lock},
     follow::look,
     privval::{BlockId, PartSetHeader, Place, Step, Timestamp, Vote, canonical, message},
@@ -79,7 +79,12 @@ fn request_signature(guard: &Arc<Mutex<DurableGuard<Slots>>>, height: u64) {
     };
     let sign_bytes = canonical::vote("hub-1", &vote);
     let place = Place { height, round: 0, step: Step::Prevote };
-    Arc::clone(guard).vote(&VoteRequest { place, vote: &vote, sign_bytes: &sign_bytes });
+    Arc::clone(guard).decide(&SigningRequest {
+        place,
+        block: vote.block,
+        time: vote.time,
+        sign_bytes: &sign_bytes,
+    });
 }
 
 async fn record(client: &Client) -> Record {

@@ -1,7 +1,7 @@
 //! Guards for tests. None of them is safe for a real key.
 
 use mainstay_signer::{
-    DoubleSignGuard, ProposalRequest, SigningDecision, VoteRequest,
+    DoubleSignGuard, SigningDecision, SigningRequest,
     privval::{Place, canonical::Signed},
 };
 
@@ -9,11 +9,7 @@ use mainstay_signer::{
 pub struct AlwaysSign;
 
 impl DoubleSignGuard for AlwaysSign {
-    fn vote(&mut self, _: &VoteRequest<'_>) -> SigningDecision {
-        SigningDecision::Sign
-    }
-
-    fn proposal(&mut self, _: &ProposalRequest<'_>) -> SigningDecision {
+    fn decide(&mut self, _: &SigningRequest<'_>) -> SigningDecision {
         SigningDecision::Sign
     }
 }
@@ -26,13 +22,7 @@ pub struct AlwaysRefuse {
 }
 
 impl DoubleSignGuard for AlwaysRefuse {
-    fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision {
-        self.asked.push(request.place);
-        self.sign_bytes.push(request.sign_bytes.to_vec());
-        SigningDecision::Refuse("no".into())
-    }
-
-    fn proposal(&mut self, request: &ProposalRequest<'_>) -> SigningDecision {
+    fn decide(&mut self, request: &SigningRequest<'_>) -> SigningDecision {
         self.asked.push(request.place);
         self.sign_bytes.push(request.sign_bytes.to_vec());
         SigningDecision::Refuse("no".into())
@@ -43,11 +33,7 @@ impl DoubleSignGuard for AlwaysRefuse {
 pub struct AlwaysSignAgain(pub Vec<u8>);
 
 impl DoubleSignGuard for AlwaysSignAgain {
-    fn vote(&mut self, _: &VoteRequest<'_>) -> SigningDecision {
-        SigningDecision::SignAgain(self.0.clone())
-    }
-
-    fn proposal(&mut self, _: &ProposalRequest<'_>) -> SigningDecision {
+    fn decide(&mut self, _: &SigningRequest<'_>) -> SigningDecision {
         SigningDecision::SignAgain(self.0.clone())
     }
 }
@@ -59,12 +45,13 @@ pub struct LikeFileSigner {
     last: Option<(Place, Vec<u8>)>,
 }
 
-impl LikeFileSigner {
-    fn decide(&mut self, place: Place, sign_bytes: &[u8]) -> SigningDecision {
+impl DoubleSignGuard for LikeFileSigner {
+    fn decide(&mut self, request: &SigningRequest<'_>) -> SigningDecision {
+        let SigningRequest { place, sign_bytes, .. } = *request;
         if let Some((last, content)) = &self.last {
             if place == *last {
                 let (then, now) = (Signed::read(content).unwrap(), Signed::read(sign_bytes).unwrap());
-                return match then.says_the_same(&now) {
+                return match then.content() == now.content() {
                     true if then.time == now.time => SigningDecision::Sign,
                     true => SigningDecision::SignAgain(content.clone()),
                     false => SigningDecision::Refuse(self.reason.clone()),
@@ -76,15 +63,5 @@ impl LikeFileSigner {
         }
         self.last = Some((place, sign_bytes.to_vec()));
         SigningDecision::Sign
-    }
-}
-
-impl DoubleSignGuard for LikeFileSigner {
-    fn vote(&mut self, request: &VoteRequest<'_>) -> SigningDecision {
-        self.decide(request.place, request.sign_bytes)
-    }
-
-    fn proposal(&mut self, request: &ProposalRequest<'_>) -> SigningDecision {
-        self.decide(request.place, request.sign_bytes)
     }
 }

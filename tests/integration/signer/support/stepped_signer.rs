@@ -7,7 +7,7 @@ use std::{
 
 use futures::FutureExt;
 use mainstay_signer::{
-    Counts, DoubleSignGuard, SigningDecision, VoteRequest,
+    Counts, DoubleSignGuard, SigningDecision, SigningRequest,
     durable_guard::DurableGuard,
     follow::look,
     privval::{BlockId, PartSetHeader, Place, Step, Timestamp, Vote, canonical, message},
@@ -163,7 +163,7 @@ impl SteppedSigner {
         let step = if kind == message::PREVOTE { Step::Prevote } else { Step::Precommit };
         let sign_bytes = canonical::vote(CHAIN, &vote);
         let place = Place { height, round, step };
-        self.guard.vote(&VoteRequest { place, vote: &vote, sign_bytes: &sign_bytes })
+        self.guard.decide(&SigningRequest { place, block: vote.block, time: vote.time, sign_bytes: &sign_bytes })
     }
 
     pub fn prevote(&mut self, height: u64, block: u8) -> SigningDecision {
