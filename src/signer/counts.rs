@@ -5,54 +5,24 @@ use std::sync::Arc;
 use mainstay_signing::signing::{Refusal, Step};
 use parking_lot::Mutex;
 use prometheus_client::{
-    encoding::EncodeLabelSet,
     metrics::{counter::Counter, family::Family, gauge::Gauge},
     registry::Registry,
 };
 
 use super::{answer::Outcome, frame::Broken, messages::kind, privval::Unknown};
 
-/// The outcome of a request.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct OutcomeLabel {
-    /// One of [`Outcome::name`].
-    pub outcome: &'static str,
-}
-
-/// Why the signer closed a connection.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct BrokenLabel {
-    /// One of [`Broken::name`].
-    pub reason: &'static str,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct StepLabel {
-    /// `proposal`, `prevote` or `precommit`.
-    pub step: &'static str,
-}
-
-/// Why a signature was refused.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct RefusalLabel {
-    pub reason: &'static str,
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash, EncodeLabelSet)]
-pub struct UnknownLabel {
-    /// One of [`Unknown::name`].
-    pub request: &'static str,
-}
+/// The name and the value of a metric's only label.
+type Label = [(&'static str, &'static str); 1];
 
 /// The metrics, explained in [`Self::registry`]. Clones share their values.
 #[derive(Clone, Debug, Default)]
 pub struct Counts {
     pub connections: Counter,
-    pub requests: Family<OutcomeLabel, Counter>,
-    pub unknown_requests: Family<UnknownLabel, Counter>,
-    pub broken: Family<BrokenLabel, Counter>,
-    pub signatures: Family<StepLabel, Counter>,
-    pub refusals: Family<RefusalLabel, Counter>,
+    pub requests: Family<Label, Counter>,
+    pub unknown_requests: Family<Label, Counter>,
+    pub broken: Family<Label, Counter>,
+    pub signatures: Family<Label, Counter>,
+    pub refusals: Family<Label, Counter>,
     pub holding: Gauge,
     pub epoch: Gauge,
     pub window_left: Gauge,
@@ -70,12 +40,12 @@ pub struct Counts {
 impl Counts {
     /// The number of requests with this outcome.
     pub fn of(&self, outcome: Outcome) -> u64 {
-        self.requests.get_or_create(&OutcomeLabel { outcome: outcome.name() }).get()
+        self.requests.get_or_create(&[("outcome", outcome.name())]).get()
     }
 
     /// The number of connections that were closed for this reason.
     pub fn given_up(&self, reason: &'static str) -> u64 {
-        self.broken.get_or_create(&BrokenLabel { reason }).get()
+        self.broken.get_or_create(&[("reason", reason)]).get()
     }
 
     /// All metrics, with their exported names and help texts.
@@ -128,20 +98,20 @@ impl Counts {
     }
 
     pub fn signed_so_far(&self, step: Step) -> u64 {
-        self.signatures.get_or_create(&StepLabel { step: kind(step) }).get()
+        self.signatures.get_or_create(&[("step", kind(step))]).get()
     }
 
     /// The number of refusals for this reason.
     pub fn refused_so_far(&self, why: Refusal) -> u64 {
-        self.refusals.get_or_create(&RefusalLabel { reason: why.name() }).get()
+        self.refusals.get_or_create(&[("reason", why.name())]).get()
     }
 
     pub(super) fn signed(&self, step: Step) {
-        self.signatures.get_or_create(&StepLabel { step: kind(step) }).inc();
+        self.signatures.get_or_create(&[("step", kind(step))]).inc();
     }
 
     pub(super) fn refused(&self, why: Refusal) {
-        self.refusals.get_or_create(&RefusalLabel { reason: why.name() }).inc();
+        self.refusals.get_or_create(&[("reason", why.name())]).inc();
     }
 
     pub(super) fn stand(&self, holding: bool, epoch: u64, left: u64, locked_out: bool) {
@@ -152,15 +122,15 @@ impl Counts {
     }
 
     pub(super) fn answered(&self, outcome: Outcome) {
-        self.requests.get_or_create(&OutcomeLabel { outcome: outcome.name() }).inc();
+        self.requests.get_or_create(&[("outcome", outcome.name())]).inc();
     }
 
     /// Returns how many of its kind there have been.
     pub(super) fn count_unknown(&self, request: Unknown) -> u64 {
-        self.unknown_requests.get_or_create(&UnknownLabel { request: request.name() }).inc() + 1
+        self.unknown_requests.get_or_create(&[("request", request.name())]).inc() + 1
     }
 
     pub(super) fn gave_up(&self, broken: &Broken) {
-        self.broken.get_or_create(&BrokenLabel { reason: broken.name() }).inc();
+        self.broken.get_or_create(&[("reason", broken.name())]).inc();
     }
 }

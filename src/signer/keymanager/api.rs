@@ -36,8 +36,7 @@ pub struct Keystore {
 }
 
 /// The result of an import.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "snake_case")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Imported {
     Imported,
     /// The client had the key before.
@@ -200,9 +199,7 @@ async fn read<T: DeserializeOwned>(answer: Response) -> Result<T, ApiError> {
 
 async fn text(mut answer: Response) -> Result<String, ApiError> {
     let mut bytes = Vec::new();
-    loop {
-        let chunk = answer.chunk().await?;
-        let Some(chunk) = chunk else { break };
+    while let Some(chunk) = answer.chunk().await? {
         if bytes.len() + chunk.len() > MOST {
             return Err(ApiError::Odd(format!("more than {MOST} bytes")));
         }

@@ -77,7 +77,9 @@ impl Signed {
         Ok(Self { place: Place { height, round, step }, time: Timestamp::of(Some(time))?, around })
     }
 
-    /// A digest of the content without the time: a SHA-256 of the bytes before and after it.
+    /// A digest of the content without the time: a SHA-256 of the bytes before and after it. `CometBFT` does not sign a
+    /// vote with the same content again: it gets the time and signature of the first one (`checkVotesOnlyDifferByTimestamp` of
+    /// `privval/file.go`).
     pub fn content(&self) -> [u8; 32] {
         let (before, after) = &self.around;
         let mut hash = Sha256::new();
@@ -86,11 +88,5 @@ impl Signed {
         hash.update(before);
         hash.update(after);
         hash.finalize().into()
-    }
-
-    /// Whether `other` differs at most in its time. `CometBFT` does not sign such a vote again: it gets the time and
-    /// signature of the first one (`checkVotesOnlyDifferByTimestamp` of `privval/file.go`).
-    pub fn says_the_same(&self, other: &Self) -> bool {
-        self.around == other.around
     }
 }

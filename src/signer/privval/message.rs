@@ -155,19 +155,9 @@ impl Timestamp {
         exists.then_some(Self { seconds, nanos })
     }
 
-    /// Seconds since the Unix epoch.
-    pub const fn seconds(self) -> i64 {
-        self.seconds
-    }
-
     /// Nanoseconds since the Unix epoch.
     pub fn in_nanos(self) -> i128 {
         i128::from(self.seconds) * 1_000_000_000 + i128::from(self.nanos)
-    }
-
-    /// Nanoseconds after [`Self::seconds`].
-    pub const fn nanos(self) -> i32 {
-        self.nanos
     }
 
     pub(super) fn of(time: Option<protobuf::Timestamp>) -> Result<Self, Malformed> {

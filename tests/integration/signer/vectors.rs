@@ -150,7 +150,8 @@ fn sign_bytes_are_equivalent_if_only_the_time_differs() {
             let (first, second) = (read_vote(first).unwrap(), read_vote(second).unwrap());
             let expected = (first.kind, first.height, first.round, first.block, first_chain)
                 == (second.kind, second.height, second.round, second.block, second_chain);
-            let found = Signed::read(first_bytes).unwrap().says_the_same(&Signed::read(second_bytes).unwrap());
+            let found =
+                Signed::read(first_bytes).unwrap().content() == Signed::read(second_bytes).unwrap().content();
             assert_eq!(found, expected, "{one} and {other}");
             same += usize::from(found && first.time != second.time);
         }
@@ -245,8 +246,8 @@ fn different_content_is_not_signed_again() {
         crate::signer::answer(request, &mut asked, &mut Vec::new()).unwrap();
         let pairs = asked.sign_bytes.iter().flat_map(|asked| earlier.iter().map(move |earlier| (asked, earlier)));
         for (asked, earlier) in pairs {
-            let same =
-                Signed::read(earlier).is_ok_and(|earlier| earlier.says_the_same(&Signed::read(asked).unwrap()));
+            let same = Signed::read(earlier)
+                .is_ok_and(|earlier| earlier.content() == Signed::read(asked).unwrap().content());
             let outcome =
                 crate::signer::answer(request, &mut AlwaysSignAgain(earlier.clone()), &mut Vec::new()).unwrap();
             let expected = if same { Outcome::SignedAgain } else { Outcome::Refused };
