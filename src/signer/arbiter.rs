@@ -14,6 +14,7 @@ use mainstay_signing::{Record, sites::RecordPin};
 
 use crate::{
     counts::Counts,
+    file_access::if_found,
     registry::{RegistryError, read_user_name},
 };
 
@@ -64,15 +65,10 @@ impl PinFile {
     /// `None` for a signer that has never had an arbiter.
     pub fn open(state: &Path, has_arbiter: bool) -> io::Result<Option<Self>> {
         let path = state.join("record-pin.json");
-        let pin = match fs::read(&path) {
-            Ok(text) => Some(serde_json::from_slice(&text).map_err(|why| {
-                io::Error::other(format!(
-                    "record-pin.json is damaged ({why}): check --arbiter, then delete that file"
-                ))
-            })?),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => None,
-            Err(error) => return Err(error),
-        };
+        let pin = if_found(fs::read(&path))?.map(|text| serde_json::from_slice(&text)).transpose();
+        let pin = pin.map_err(|why| {
+            io::Error::other(format!("record-pin.json is damaged ({why}): check --arbiter, then delete that file"))
+        })?;
         Ok((has_arbiter || pin.is_some()).then_some(Self { path, pin }))
     }
 

@@ -6,8 +6,8 @@
 
 use std::{
     fmt,
-    fs::File,
-    io::{self, Read},
+    fs::{File, Metadata},
+    io,
     os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
@@ -18,6 +18,8 @@ use rustix::process::geteuid;
 use serde::Deserialize;
 use sha2::{Digest, Sha256};
 use zeroize::{Zeroize, Zeroizing};
+
+use crate::file_access::read_secret;
 
 pub type Signature = [u8; 64];
 
@@ -102,14 +104,9 @@ impl Key {
     /// Copies the key file at `from` to `to` with mode 0600, and returns the key. An invalid key is not written; an existing
     /// file is replaced atomically.
     pub fn copy(from: &Path, to: &Path) -> Result<Self, KeyError> {
-        let failed = |error| KeyError::Read { path: from.to_owned(), error };
-        let mut file = File::open(from).map_err(failed)?;
-        let metadata = file.metadata().map_err(failed)?;
-        if !metadata.is_file() {
-            return Err(KeyError::Invalid { path: from.to_owned(), why: NotAKey::File });
-        }
+        let (file, metadata) = open(from)?;
         of_ours(from, metadata.uid(), geteuid().as_raw())?;
-        let text = content(&mut file, from)?;
+        let text = content(file, from)?;
         let key = Self::parse(&text).map_err(|why| KeyError::Invalid { path: from.to_owned(), why })?;
         crate::durable_file::replace(to, &text, 0o600)
             .map_err(|error| KeyError::Write { path: to.to_owned(), error })?;
@@ -170,13 +167,7 @@ impl Key {
 
 /// The content of a file that only its owner can read. The buffer is wiped when it is dropped.
 pub(super) fn private(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError> {
-    let failed = |error| KeyError::Read { path: path.to_owned(), error };
-    let mut file = File::open(path).map_err(failed)?;
-    // Of the open file, not of the path, which may lead to another file by now.
-    let metadata = file.metadata().map_err(failed)?;
-    if !metadata.is_file() {
-        return Err(KeyError::Invalid { path: path.to_owned(), why: NotAKey::File });
-    }
+    let (file, metadata) = open(path)?;
     let permissions = metadata.mode() & 0o7777;
     // The kubelet lets the pod's fsGroup read each file of a Secret, and only the containers that mount it see it.
     let is_mounted_secret = metadata.uid() == 0
@@ -186,7 +177,18 @@ pub(super) fn private(path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError> {
         return Err(KeyError::Exposed { path: path.to_owned(), mode: permissions });
     }
     of_ours(path, metadata.uid(), geteuid().as_raw())?;
-    content(&mut file, path)
+    content(file, path)
+}
+
+/// Opens a regular file. The metadata is that of the open file, not of the path, which may lead to another file by now.
+fn open(path: &Path) -> Result<(File, Metadata), KeyError> {
+    let failed = |error| KeyError::Read { path: path.to_owned(), error };
+    let file = File::open(path).map_err(failed)?;
+    let metadata = file.metadata().map_err(failed)?;
+    if !metadata.is_file() {
+        return Err(KeyError::Invalid { path: path.to_owned(), why: NotAKey::File });
+    }
+    Ok((file, metadata))
 }
 
 /// Whether `user` can trust a file of `owner`. Root can read and change every file anyway, and owns those of Secret and
@@ -199,23 +201,9 @@ fn of_ours(path: &Path, owner: u32, user: u32) -> Result<(), KeyError> {
 }
 
 /// The content of a file. The buffer is wiped when it is dropped.
-fn content(file: &mut File, path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError> {
-    // Allocated at its full size: a buffer that grows leaves copies of the key in memory.
-    let mut text = Zeroizing::new(vec![0; MOST + 1]);
-    let mut length = 0;
-    loop {
-        match file.read(&mut text[length..]) {
-            Ok(0) => break,
-            Ok(more) => length += more,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(KeyError::Read { path: path.to_owned(), error }),
-        }
-    }
-    if length > MOST {
-        return Err(KeyError::Invalid { path: path.to_owned(), why: NotAKey::File });
-    }
-    text.truncate(length);
-    Ok(text)
+fn content(file: File, path: &Path) -> Result<Zeroizing<Vec<u8>>, KeyError> {
+    let text = read_secret(file, MOST).map_err(|error| KeyError::Read { path: path.to_owned(), error })?;
+    text.ok_or_else(|| KeyError::Invalid { path: path.to_owned(), why: NotAKey::File })
 }
 
 /// Overwrites the stack of functions that have returned: `ring` hashes the seed there and does not wipe it.

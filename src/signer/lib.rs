@@ -35,6 +35,7 @@ pub mod dial;
 pub mod double_sign_guard;
 pub mod durable_file;
 pub mod durable_guard;
+mod file_access;
 #[deny(clippy::disallowed_methods)]
 pub mod first_signature;
 pub mod follow;

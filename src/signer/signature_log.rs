@@ -14,6 +14,8 @@ use std::{
 
 use serde::{Deserialize, Serialize};
 
+use crate::file_access::if_found;
+
 /// Size at which a new file is begun (bytes). With two votes of about 340 bytes per block, a file lasts 14 hours at a block
 /// time of half a second, and 7 days at 6 seconds.
 const MOST: u64 = 64 * 1024 * 1024;
@@ -97,10 +99,7 @@ impl SignatureLog {
     /// Rotates the files and begins a new one.
     fn turn(&mut self) -> io::Result<()> {
         for age in (0..KEPT).rev() {
-            match fs::rename(aged(&self.path, age), aged(&self.path, age + 1)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-                Ok(()) | Err(_) => {}
-            }
+            if_found(fs::rename(aged(&self.path, age), aged(&self.path, age + 1)))?;
         }
         (self.file, self.length) = append(&self.path)?;
         Ok(())

@@ -10,7 +10,7 @@ use mainstay_signing::key_set::is_bls_key;
 use serde_json::Value;
 
 use super::interchange::Interchange;
-use crate::durable_file;
+use crate::{durable_file, file_access::if_found};
 
 /// Of a longer history only the watermark is stored, which is all that an import needs (bytes). A history grows by 12 MB a year,
 /// and no term is sealed on a full volume. So a thousand keys take at most 256 MiB.
@@ -40,10 +40,8 @@ impl Histories {
 
     /// The additional keys that the client of this member may ever have had.
     pub fn keys(&self) -> io::Result<BTreeSet<String>> {
-        let entries = match fs::read_dir(self.state.join("keys")) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(BTreeSet::new()),
-            entries => entries?.collect::<io::Result<Vec<_>>>()?,
-        };
+        let Some(entries) = if_found(fs::read_dir(self.state.join("keys")))? else { return Ok(BTreeSet::new()) };
+        let entries = entries.collect::<io::Result<Vec<_>>>()?;
         let names = entries.into_iter().filter_map(|entry| entry.file_name().into_string().ok());
         Ok(names.filter(|name| is_bls_key(name)).collect())
     }
@@ -68,11 +66,8 @@ impl Exports {
 
     /// The stored history, if there is one.
     pub fn read(&self) -> io::Result<Option<String>> {
-        match fs::read_to_string(self.newest()) {
-            Ok(text) => self.check(&text).map(|_| Some(text)),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
+        let Some(text) = if_found(fs::read_to_string(self.newest()))? else { return Ok(None) };
+        self.check(&text).map(|_| Some(text))
     }
 
     /// Stores a history durably and atomically. An empty one does not replace an existing one.

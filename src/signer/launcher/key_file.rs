@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use zeroize::Zeroizing;
+use crate::file_access::{if_found, read_secret};
 
 /// Largest accepted key file (bytes).
 const MOST: usize = 1024 * 1024;
@@ -48,50 +48,25 @@ impl Placement {
     pub fn place(&self) -> Result<(), PlaceError> {
         let failed = |error| PlaceError::Copy { from: self.from.clone(), to: self.to.clone(), error };
         self.wipe()?;
-        let mut text = Zeroizing::new(vec![0; MOST + 1]);
-        let length = fill(&mut File::open(&self.from).map_err(failed)?, &mut text).map_err(failed)?;
-        if length > MOST {
-            return Err(failed(io::Error::other(format!("it has more than {MOST} bytes"))));
-        }
+        let text = File::open(&self.from).and_then(|file| read_secret(file, MOST)).map_err(failed)?;
+        let text = text.ok_or_else(|| failed(io::Error::other(format!("it has more than {MOST} bytes"))))?;
         let mut file =
             OpenOptions::new().write(true).create_new(true).mode(0o600).open(&self.to).map_err(failed)?;
         // The umask may have removed permissions of the owner.
         file.set_permissions(fs::Permissions::from_mode(0o600)).map_err(failed)?;
-        file.write_all(&text[..length]).map_err(failed)
+        file.write_all(&text).map_err(failed)
     }
 
     /// Overwrites the copy and removes it, if it exists.
     pub fn wipe(&self) -> Result<(), PlaceError> {
         let failed = |error| PlaceError::Wipe { path: self.to.clone(), error };
-        let mut file = match OpenOptions::new().write(true).open(&self.to) {
-            Ok(file) => file,
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            Err(error) => return Err(failed(error)),
-        };
-        let mut left = file.metadata().map_err(failed)?.len();
-        let zeros = [0; 4096];
-        while left > 0 {
-            let some = usize::try_from(left).unwrap_or(usize::MAX).min(zeros.len());
-            file.write_all(&zeros[..some]).map_err(failed)?;
-            left -= some as u64;
-        }
+        let opened = if_found(OpenOptions::new().write(true).open(&self.to));
+        let Some(mut file) = opened.map_err(failed)? else { return Ok(()) };
+        let length = file.metadata().map_err(failed)?.len();
+        io::copy(&mut io::repeat(0).take(length), &mut file).map_err(failed)?;
         file.sync_all().map_err(failed)?;
         fs::remove_file(&self.to).map_err(failed)
     }
-}
-
-/// Fills a buffer of fixed size: a growing one would leave copies of the key in memory.
-fn fill(file: &mut File, text: &mut [u8]) -> io::Result<usize> {
-    let mut length = 0;
-    while length < text.len() {
-        match file.read(&mut text[length..]) {
-            Ok(0) => break,
-            Ok(more) => length += more,
-            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
-            Err(error) => return Err(error),
-        }
-    }
-    Ok(length)
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use crate::durable_file;
+use crate::{durable_file, file_access::if_found};
 
 use ring::signature::{ED25519, UnparsedPublicKey};
 
@@ -159,10 +159,7 @@ fn store(folder: &Path, name: &str, files: &Files) -> io::Result<()> {
     match files.iter().find(|(one, _)| one == name) {
         // Group-writable: the validator may run as another user of the same group.
         Some((_, bytes)) => durable_file::replace(&folder.join(name), bytes, 0o664),
-        None => match fs::remove_file(folder.join(name)) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-            _ => durable_file::sync_folder(folder),
-        },
+        None => if_found(fs::remove_file(folder.join(name))).and_then(|_| durable_file::sync_folder(folder)),
     }
 }
 
@@ -171,11 +168,7 @@ fn vouched(name: &str, epoch: u64) -> String {
 }
 
 fn bounded(path: &Path) -> io::Result<Option<Vec<u8>>> {
-    let file = match File::open(path) {
-        Ok(file) => file,
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-        Err(error) => return Err(error),
-    };
+    let Some(file) = if_found(File::open(path))? else { return Ok(None) };
     let mut bytes = Vec::new();
     file.take(MOST + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MOST {
