@@ -79,10 +79,13 @@ impl Admin {
             let mut line = self.connect().await?;
             let process = line.stream.get_ref().peer_cred().ok().and_then(|peer| peer.pid());
             let command = process
-                .and_then(|pid| std::fs::read_to_string(format!("/proc/{pid}/cmdline")).ok()).unwrap_or_default();
-if command.is_empty() {
-tracing::warn!("cannot read the validator's --authorized-voter, so only the staked identity votes: set shareProcessNamespace in the pod");
-}
+                .map_or_default(|pid| std::fs::read_to_string(format!("/proc/{pid}/cmdline")).unwrap_or_default());
+            if command.is_empty() {
+                tracing::warn!(
+                    "cannot read the validator's --authorized-voter, so only the staked identity votes: set \
+                     shareProcessNamespace in the pod"
+                );
+            }
             for voter in list_voters(&command).chain([keypair]) {
                 match line.ask("addAuthorizedVoter", &json!([voter])).await {
                     Err(AdminError::Refused { message, .. }) if message.contains("already present") => {}

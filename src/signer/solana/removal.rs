@@ -51,17 +51,7 @@ impl Supervisor<'_> {
                 self.kill_validator("the validator has not answered the request to set the staked identity", now)
             );
         }
-        let files = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
-        let last = self.memory.last_vote(&files)?;
-        if last < self.last {
-            return Err(format!(
-                "the last vote in {} or its vote history is for slot {last}, but was for {} before: no seal with an older \
-                 vote state",
-                self.memory.tower().display(),
-                self.last
-            ));
-        }
-        self.last = last;
+        let files = self.read_vote_state("no seal")?;
         match unchanged_since {
             // A vote in progress may still be written, so the files must stay unchanged for a while.
             Some((same, since)) if *same == files => {

@@ -59,11 +59,7 @@ impl SigningBackend for Supervisor<'_> {
         if self.unexpected_identity {
             // Its votes are unknown.
             term.launcher.runs = true;
-            return if has_staked_identity {
-                self.remove_unexpected_identity().await
-            } else {
-                Err(Self::UNEXPECTED_IDENTITY.into())
-            };
+            return self.reject_unexpected_identity(has_staked_identity).await;
         }
         let record = term.own().ok_or("the signing record names another pod as the active signer")?;
         self.last = self.install_vote_state(record)?;
@@ -84,7 +80,7 @@ impl SigningBackend for Supervisor<'_> {
 
     async fn keep_out(&mut self) -> Result<(), String> {
         match self.admin.look().await {
-            Ok(seen) if self.has_staked_identity(&seen) => self.remove_unexpected_identity().await,
+            Ok(seen) if self.has_staked_identity(&seen) => self.reject_unexpected_identity(true).await,
             // The validator does not run, or is still starting.
             Ok(_) | Err(AdminError::Silent(_) | AdminError::Refused { .. }) => Ok(()),
             Err(error) => Err(error.to_string()),
@@ -217,29 +213,34 @@ impl<'a> Supervisor<'a> {
         let seen = self.admin.look().await.map_err(|error| error.to_string())?;
         let has_staked_identity = self.has_staked_identity(&seen);
         if self.unexpected_identity {
-            return if has_staked_identity {
-                self.remove_unexpected_identity().await
-            } else {
-                Err(Self::UNEXPECTED_IDENTITY.into())
-            };
+            return self.reject_unexpected_identity(has_staked_identity).await;
         }
-        let own = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
-        let last = self.memory.last_vote(&own)?;
+        self.read_vote_state("the staked identity is not set")?;
+        if has_staked_identity { Ok(()) } else { self.set_staked_identity(&seen).await }
+    }
+
+    /// Reads the validator's own vote state, and notes its last vote. If that has gone back, the error ends with `refusal`.
+    pub(super) fn read_vote_state(&mut self, refusal: &str) -> Result<Files, String> {
+        let files = self.memory.read()?.ok_or_else(|| format!("{} is missing", self.memory.tower().display()))?;
+        let last = self.memory.last_vote(&files)?;
         if last < self.last {
             return Err(format!(
-                "the last vote in {} or its vote history is for slot {last}, but was for {} before: the staked identity \
-                 is not set with an older vote state",
+                "the last vote in {} or its vote history is for slot {last}, but was for {} before: {refusal} with an \
+                 older vote state",
                 self.memory.tower().display(),
                 self.last
             ));
         }
         self.last = last;
-        if has_staked_identity { Ok(()) } else { self.set_staked_identity(&seen).await }
+        Ok(files)
     }
 
-    async fn remove_unexpected_identity<T>(&self) -> Result<T, String> {
-        self.admin.remove_voters().await.map_err(|error| error.to_string())?;
-        self.admin.set_identity(&self.options.unstaked, false).await.map_err(|error| error.to_string())?;
+    /// Always an error. Removes the staked identity first, if the validator still has it.
+    async fn reject_unexpected_identity<T>(&self, has_staked_identity: bool) -> Result<T, String> {
+        if has_staked_identity {
+            self.admin.remove_voters().await.map_err(|error| error.to_string())?;
+            self.admin.set_identity(&self.options.unstaked, false).await.map_err(|error| error.to_string())?;
+        }
         Err(Self::UNEXPECTED_IDENTITY.into())
     }
 }
