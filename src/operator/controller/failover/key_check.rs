@@ -1,35 +1,22 @@
 //! Reads the chain for `mainstay_signing::key_check`, while the next term would be the first of a key in its group.
 
-use std::collections::BTreeSet;
-
 use futures::future::join_all;
-use mainstay_core::{encoding::hex, pod::PodView, policy::NetworkPlan, signal::Mono};
+use mainstay_core::{encoding::hex, policy::NetworkPlan, signal::Mono};
 use mainstay_resources::{FailoverGroup, Family};
 use mainstay_signing::{
-    Height, Record, Term,
-    key_check::{ChainWatch, Declared, KeyCheck, Pace, Reading},
+    Height, Term,
+    key_check::{ChainWatch, KeyCheck, Pace, Reading},
     split,
 };
 use mainstay_telemetry::key_activity::{self, Activity, Query, is_readable};
 
-use super::{key_use::list_unanswered, names::own_name, state::Controller};
+use super::{key_use::list_unanswered, names::own_name, observe::Reads, state::Controller};
 use crate::controller::{chain_nodes, context::Context};
 
 /// The pause between two readings that are costly for a node (milliseconds). Commits are read in every reconcile.
 const COSTLY_EVERY: u64 = 20_000;
 /// By so many heights, nodes that are in sync may differ.
 const SPREAD: u64 = 5;
-
-/// What was read of a group.
-pub struct Subject<'a> {
-    pub group: &'a FailoverGroup,
-    pub record: &'a Record,
-    pub declared: &'a Declared,
-    pub next_keys: &'a BTreeSet<String>,
-    pub ignored_pods: BTreeSet<String>,
-    pub members: Vec<&'a PodView>,
-    pub window: u64,
-}
 
 #[derive(Clone, Debug)]
 pub struct Progress {
@@ -39,10 +26,18 @@ pub struct Progress {
     last: Option<(KeyCheck, Mono)>,
 }
 
-pub async fn check(controller: &Controller, subject: Subject<'_>, progress: &mut Option<Progress>) -> KeyCheck {
-    let (ctx, Subject { group, record, declared, .. }) = (&controller.ctx, &subject);
+pub async fn check(
+    controller: &Controller,
+    group: &FailoverGroup,
+    reads: &Reads,
+    progress: &mut Option<Progress>,
+) -> KeyCheck {
+    let (ctx, declared) = (&controller.ctx, &reads.declared);
+    let Some(record) = reads.record().filter(|record| record.holder().is_none() && record.shut.is_none()) else {
+        return KeyCheck::Passed;
+    };
     let own = split(&group.spec.identity).map(|(_, key)| key).filter(|_| record.awaits_first_term());
-    let added = subject.next_keys.difference(&record.additional_keys).map(String::as_str);
+    let added = reads.next_keys.difference(&record.additional_keys).map(String::as_str);
     let keys: Vec<_> = own.into_iter().chain(added).filter_map(hex).collect();
     let Some(first) = keys.first() else { return KeyCheck::Passed };
     let Some(chain) = ctx.fleet().network_plan(&group.spec.network) else {
@@ -72,12 +67,12 @@ pub async fn check(controller: &Controller, subject: Subject<'_>, progress: &mut
             last.clone()
         }
         _ => {
-            let found = read_chain(ctx, &subject, &chain, progress).await;
+            let found = read_chain(ctx, group, reads, &chain, progress).await;
             progress.last = Some((found.clone(), ctx.clock.mono()));
             found
         }
     };
-    let unanswered = list_unanswered(ctx, &controller.keys, group, &chain, &subject.ignored_pods);
+    let unanswered = list_unanswered(ctx, &controller.keys, group, &chain, &reads.ignored_pods());
     if unanswered.is_empty() || matches!(found, KeyCheck::Signed(_)) {
         found
     } else {
@@ -87,12 +82,14 @@ pub async fn check(controller: &Controller, subject: Subject<'_>, progress: &mut
 
 async fn read_chain(
     ctx: &Context,
-    subject: &Subject<'_>,
+    group: &FailoverGroup,
+    reads: &Reads,
     chain: &NetworkPlan,
     progress: &mut Progress,
 ) -> KeyCheck {
-    let (group, Progress { about: (.., keys), watch, .. }) = (subject.group, progress);
-    let nodes = chain_nodes::list(ctx, chain, &own_name(group).0, &subject.members);
+    let Progress { about: (.., keys), watch, .. } = progress;
+    let members: Vec<_> = reads.pods.iter().map(|(_, pod)| pod).collect();
+    let nodes = chain_nodes::list(ctx, chain, &own_name(group).0, &members);
     let (since, read_through) = (watch.since().0, watch.read_through.0);
     let query = Query { family: chain.family, chain: &chain.chain_id, keys, since, read_through };
     let answers = join_all(nodes.iter().map(|node| key_activity::read(&ctx.probes, &node.base, query))).await;
@@ -109,7 +106,7 @@ async fn read_chain(
         tracing::warn!(identity = group.spec.identity, height, since, "the key has signed outside of its group");
     }
     let pace =
-        Pace { block_time: chain.block_time, window: subject.window, has_floor: chain.family == Family::CometBFT };
+        Pace { block_time: chain.block_time, window: reads.window(), has_floor: chain.family == Family::CometBFT };
     watch.note(&reading, pace, ctx.clock.mono().0)
 }
 

@@ -24,7 +24,7 @@ use mainstay_signing::{
     who_signs::after,
 };
 use mainstay_telemetry::{cometbft::SigningKey, key_activity::read_own_key};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::{
     memory::Watched,
@@ -67,12 +67,6 @@ struct Asked {
     key: Option<SigningKey>,
 }
 
-impl Reported {
-    fn all(&self) -> MutexGuard<'_, BTreeMap<String, Asked>> {
-        self.0.lock()
-    }
-}
-
 /// The first call of a process always waits for the answers: nothing is known before.
 pub async fn ask(
     ctx: &Arc<Context>,
@@ -91,7 +85,7 @@ pub async fn ask(
     let mut due = list_urls(ctx, keys, group, &chain, occasion);
     // A pod that another group has just asked is skipped.
     due.retain(|uid, _| {
-        let mut known = keys.all();
+        let mut known = keys.0.lock();
         let is_late = |asked: &Asked| now.since(asked.at) >= EVERY || (waits && asked.key.is_none());
         let is_due = occasion == Occasion::Order || known.get(uid).is_none_or(is_late);
         if is_due {
@@ -171,7 +165,7 @@ fn list_urls(
     // A pod that has ended signs nothing, and its address may belong to another pod.
     let running = || pods.iter().filter(|pod| !pod.finished);
     let here: BTreeSet<&str> = running().map(|pod| pod.uid.as_str()).collect();
-    keys.all().retain(|uid, _| here.contains(uid.as_str()));
+    keys.0.lock().retain(|uid, _| here.contains(uid.as_str()));
     let is_signer = |pod: &&Arc<PodView>| {
         allowed.contains(&pod.namespace)
             && (pod.labels.contains_key(LABEL) || members.contains_key(&(pod.namespace.clone(), pod.name.clone())))
@@ -180,7 +174,8 @@ fn list_urls(
     let mut urls: BTreeMap<_, _> =
         signers.filter_map(|pod| Some((pod.uid.clone(), default_url(pod, chain.family)?))).collect();
     let is_own = |key: &SigningKey| group.spec.identity.ends_with(&to_lower_hex(&key.public));
-    let had_key = |uid: &String| keys.all().get(uid).is_some_and(|asked| asked.key.as_ref().is_some_and(is_own));
+    let had_key =
+        |uid: &String| keys.0.lock().get(uid).is_some_and(|asked| asked.key.as_ref().is_some_and(is_own));
     for watched in ctx.fleet().pods_of_chain(chain, None) {
         let uid = &watched.pod.uid;
         if can_report(group, &watched) && (occasion == Occasion::Order || watched.signs() || had_key(uid)) {
@@ -194,7 +189,7 @@ async fn ask_all(ctx: Arc<Context>, keys: Reported, family: Family, urls: BTreeM
     let (ctx, keys) = (&ctx, &keys);
     let ask = |(uid, url): (String, String)| async move {
         if let Some(key) = read_own_key(&ctx.probes, &url, family).await {
-            keys.all().entry(uid).and_modify(|asked| asked.key = Some(key));
+            keys.0.lock().entry(uid).and_modify(|asked| asked.key = Some(key));
         }
     };
     stream::iter(urls).for_each_concurrent(AT_ONCE, ask).await;
@@ -227,7 +222,7 @@ pub fn list_unanswered(
         watched.signs()
             && can_report(group, watched)
             && !members.contains_key(&(pod.namespace.clone(), pod.name.clone()))
-            && keys.all().get(&pod.uid).is_none_or(|asked| asked.key.is_none())
+            && keys.0.lock().get(&pod.uid).is_none_or(|asked| asked.key.is_none())
     };
     let unknown = fleet.pods_of_chain(chain, None).into_iter().filter(is_unknown);
     let unknown: BTreeSet<_> = unknown.map(|watched| full_name(watched.pod)).collect();
@@ -263,7 +258,7 @@ pub fn of(
     additional_keys: &BTreeSet<String>,
     ignored: &BTreeSet<String>,
 ) -> KeyUse {
-    let (known, members) = (keys.all().clone(), members(ctx));
+    let (known, members) = (keys.0.lock().clone(), members(ctx));
     let Some((chain, own_key)) = split(&group.spec.identity) else { return KeyUse::Unknown };
     let all_keys = additional_keys.iter().map(String::as_str).chain([own_key]).collect();
     let declared = list_declared_users(ctx, group, &all_keys);

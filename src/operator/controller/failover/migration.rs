@@ -88,7 +88,7 @@ pub async fn follow(
     let head = match known {
         FormerValidator::StoppedAt(height) => format!("--last-signed {height}"),
         // What it has not seen may have been a group, as before the loss of a cluster.
-        FormerValidator::NeverSeen | FormerValidator::Runs => adoption_head::write_flag(ctx, group, seen).await,
+        FormerValidator::NeverSeen | FormerValidator::Runs => adoption_head::write_flag(ctx, group, seen, 0).await,
     };
     let export = group.spec.handover.keymanager.as_ref().map(|_| format!("carry the slashing protection over, once: `kubectl -n {namespace} create job {owner}-history --from=cronjob/{owner}-history`. Then, "));
     let text = format!(

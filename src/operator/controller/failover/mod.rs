@@ -123,7 +123,7 @@ impl Controller {
         let due = memory.unnoticed.as_ref().map(|(due, _)| *due);
         memory.unnoticed = unnoticed.map(|(patience, text)| (due.unwrap_or_else(|| now.plus(patience)), text));
         if let Some(seen) = seen.as_ref().filter(|_| group.spec.handover.gate.is_some() && is_held) {
-            observe::allowed_misses(&self, Some(seen), &mut memory).await;
+            observe::allowed_misses(&self, seen, &mut memory).await;
             memory.signer_reports.ask(ctx, seen).await;
         }
         // Also before the first term, which then begins with a renewal.

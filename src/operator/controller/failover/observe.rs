@@ -7,7 +7,7 @@ use mainstay_core::{pod::PodView, snapshot::Stop};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, RecentCommits, Record, SEAL_WITHIN, Share,
-    handover, key_check::KeyCheck, orders::queue::wanted,
+    handover, orders::queue::wanted,
 };
 use ring::rand::{SecureRandom, SystemRandom};
 
@@ -29,8 +29,8 @@ mod stopped;
 use external::{Current, ExternalReads};
 pub use nodes::{allowed_misses, head as read_head, share as read_share};
 pub use orders::{is_open, open_order, request};
-use reads::{Reads, holder_pod};
-pub use reads::{read_group, update_memory};
+use reads::holder_pod;
+pub use reads::{Reads, read_group, update_memory};
 pub use stopped::proof;
 use stopped::proof_of;
 
@@ -93,22 +93,8 @@ pub async fn observe(
     memory: &mut Watched,
     reads: Reads,
 ) -> Result<Observation, Failed> {
-    let window = window(reads.identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0);
-    let key_check = match reads.record().filter(|record| record.holder().is_none() && record.shut.is_none()) {
-        Some(record) => {
-            let subject = key_check::Subject {
-                group,
-                record,
-                declared: &reads.declared,
-                next_keys: &reads.next_keys,
-                ignored_pods: reads.ignored_pods(),
-                members: reads.pods.iter().map(|(_, pod)| pod).collect(),
-                window,
-            };
-            key_check::check(of, subject, &mut memory.key_check).await
-        }
-        None => KeyCheck::Passed,
-    };
+    let window = reads.window();
+    let key_check = key_check::check(of, group, &reads, &mut memory.key_check).await;
     let phase = match reads.record() {
         Some(record) => read_phase(of, group, memory, &reads, record).await?,
         None => PhaseFacts::default(),

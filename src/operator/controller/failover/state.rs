@@ -5,7 +5,7 @@ use std::{
     sync::Arc,
 };
 
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use crate::{cluster::watch::Key, controller::context::Context};
 
@@ -35,23 +35,19 @@ impl Controller {
     }
 
     pub(super) fn recall(&self, group: &Key) -> Watched {
-        self.all().get(group).cloned().unwrap_or_default()
+        self.memory.lock().get(group).cloned().unwrap_or_default()
     }
 
     pub(super) fn remember(&self, group: &Key, what: Watched) {
-        self.all().insert(group.clone(), what);
+        self.memory.lock().insert(group.clone(), what);
     }
 
     pub(super) fn forget(&self, group: &Key) {
-        self.all().remove(group);
+        self.memory.lock().remove(group);
     }
 
     /// Forgets all groups but these.
     pub(super) fn retain(&self, groups: &BTreeSet<Key>) {
-        self.all().retain(|group, _| groups.contains(group));
-    }
-
-    fn all(&self) -> MutexGuard<'_, BTreeMap<Key, Watched>> {
-        self.memory.lock()
+        self.memory.lock().retain(|group, _| groups.contains(group));
     }
 }

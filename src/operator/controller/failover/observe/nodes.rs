@@ -41,13 +41,12 @@ pub async fn share(ctx: &Context, identity: &str, pods: &[(String, PodView)], le
 }
 
 /// Asks the members' nodes regularly how many blocks a validator may miss.
-pub async fn allowed_misses(of: &Controller, seen: Option<&Observation>, memory: &mut Watched) {
+pub async fn allowed_misses(of: &Controller, seen: &Observation, memory: &mut Watched) {
     let now = of.ctx.clock.mono();
     if !is_due(memory, now) {
         return;
     }
     memory.misses_asked = Some(now);
-    let Some(seen) = seen else { return };
     let reported = join_all(nodes(&seen.pods).map(|(ip, port)| misses(&of.ctx.probes, ip, port))).await;
     // The lowest number, because it leads to the smaller window.
     memory.misses = reported.into_iter().flatten().min().or(memory.misses);

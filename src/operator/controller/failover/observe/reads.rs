@@ -62,6 +62,11 @@ impl Reads {
         self.identity.as_ref()?.readable()
     }
 
+    /// How many heights a remote signer reserves; zero if that is unknown.
+    pub fn window(&self) -> u64 {
+        super::window(self.identity.as_ref()).and_then(|window| u64::try_from(window).ok()).unwrap_or(0)
+    }
+
     pub fn ignored_pods(&self) -> BTreeSet<String> {
         ignored_pods(&self.requests).into_iter().chain(self.declared.ignored_pods.clone()).collect()
     }
