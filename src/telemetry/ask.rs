@@ -4,10 +4,8 @@ use std::time::Duration;
 
 use mainstay_core::signal::{Unknown, text::excerpt};
 use mainstay_net::{Answer, BEGINNING, BODY_CAP, Client, Deadline, Failure};
-use serde::{
-    Deserialize, Deserializer,
-    de::{self, DeserializeOwned},
-};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use serde_json::{Value as Json, json};
 
 use super::time_limit::{TimeLimit, TimeoutOf};
@@ -278,7 +276,7 @@ pub(super) fn outcome<T: DeserializeOwned>(body: &[u8]) -> Result<T, AskError> {
         if code == METHOD_NOT_FOUND {
             return Err(AskError::unsupported());
         }
-        let data = data.map_or_default(|Words(words)| words);
+        let data = data.as_str().unwrap_or_default();
         return Err(AskError::invalid(format!("RPC error {code}: {message} {data}").trim_end()));
     }
     let envelope: Envelope<T> = document(body)?;
@@ -296,32 +294,12 @@ struct RpcError {
     code: i64,
     #[serde(default)]
     message: String,
-    data: Option<Words>,
-}
-
-struct Words(String);
-
-impl<'de> Deserialize<'de> for Words {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        #[derive(Deserialize)]
-        #[serde(untagged)]
-        enum Any {
-            Words(String),
-            Other(de::IgnoredAny),
-        }
-        Ok(Self(match Any::deserialize(deserializer)? {
-            Any::Words(words) => words,
-            Any::Other(_) => String::new(),
-        }))
-    }
+    #[serde(default)]
+    data: Json,
 }
 
 /// Percent-encodes a query value (RFC 3986): everything except unreserved characters.
 pub(super) fn encoded(text: &str) -> String {
-    text.bytes()
-        .map(|byte| match byte {
-            b'a'..=b'z' | b'A'..=b'Z' | b'0'..=b'9' | b'-' | b'_' | b'.' | b'~' => char::from(byte).to_string(),
-            other => format!("%{other:02X}"),
-        })
-        .collect()
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
 }

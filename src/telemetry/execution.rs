@@ -8,6 +8,7 @@
 use std::time::Duration;
 
 use mainstay_core::{
+    encoding::hex,
     policy::{EXECUTION, SYNC_PROGRESS},
     signal::{
         Block, Hash, Identity, Signal, Unknown, Value,
@@ -15,7 +16,7 @@ use mainstay_core::{
     },
 };
 use mainstay_net::Clock;
-use serde::Deserialize;
+use serde::{Deserialize, de::IgnoredAny};
 use serde_json::{Value as Json, json};
 
 use super::{
@@ -56,7 +57,7 @@ pub struct Execution {
     pub(crate) peer_heads: PeerHeads,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Header {
     pub number: Hex,
@@ -66,18 +67,7 @@ pub(super) struct Header {
     pub gas_used: Hex,
     /// Transaction hashes; only their number is used.
     #[serde(default)]
-    transactions: Count,
-}
-
-/// The length of a list whose items are ignored.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Count(u64);
-
-impl<'de> Deserialize<'de> for Count {
-    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        let all = Vec::<serde::de::IgnoredAny>::deserialize(deserializer)?;
-        Ok(Self(all.len() as u64))
-    }
+    transactions: Vec<IgnoredAny>,
 }
 
 #[derive(Deserialize)]
@@ -138,7 +128,8 @@ impl Execution {
         .unwrap_or(0);
         report.set(Signal::BlockInterval, ratio(seconds, blocks));
         if seconds > 0 {
-            report.set(Signal::TxThroughput, ratio(head.transactions.0.saturating_mul(blocks), seconds));
+            let transactions = head.transactions.len() as u64;
+            report.set(Signal::TxThroughput, ratio(transactions.saturating_mul(blocks), seconds));
             report.set(Signal::GasThroughput, ratio(head.gas_used.0.saturating_mul(blocks), seconds));
         }
     }
@@ -281,11 +272,7 @@ pub(super) async fn contract(session: &Session<'_>, to: &str, data: &str) -> Res
     let question = json!([{"to": to, "data": data}, "latest"]);
     let answer: Json = session.call("eth_call", question).await?;
     let digits = answer.as_str().and_then(|text| text.strip_prefix("0x")).unwrap_or_default();
-    let words = digits.as_bytes().chunks(64).map(|word| {
-        let mut bytes = [0; 32];
-        let hash = std::str::from_utf8(word).ok().filter(|word| word.len() == 64).and_then(Hash::of_hex)?;
-        bytes.copy_from_slice(hash.bytes());
-        Some(bytes)
-    });
-    words.collect::<Option<Vec<_>>>().ok_or_else(|| AskError::invalid("the contract returned no 32-byte words"))
+    let bytes = hex(digits).filter(|bytes| bytes.len().is_multiple_of(32));
+    let bytes = bytes.ok_or_else(|| AskError::invalid("the contract returned no 32-byte words"))?;
+    Ok(bytes.as_chunks::<32>().0.to_vec())
 }

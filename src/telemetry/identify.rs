@@ -2,17 +2,20 @@
 
 use std::collections::BTreeSet;
 
-use mainstay_core::client::{Software, items, text};
+use mainstay_core::{
+    chain::lower_median,
+    client::{Software, items, text},
+    signal::{Signal, text::identifier},
+};
 use serde_json::{Value, json};
 
 use crate::{
+    Expected, Source,
     ask::{AskError, Endpoint, Session, document, uri_outcome},
     exposition::{self, Format, Series},
     number::whole,
+    requests::Requests,
 };
-
-use crate::{Expected, Source, requests::Requests};
-use mainstay_core::signal::{Signal, text::identifier};
 
 const LONGEST_PAGE: usize = 16 << 20;
 /// The headers of `CometBFT` from which the block time is measured.
@@ -72,8 +75,7 @@ fn measure(mut blocks: Vec<(u64, u64)>) -> Option<u64> {
         .windows(2)
         .filter_map(|pair| pair[1].1.checked_sub(pair[0].1)?.checked_div(pair[1].0 - pair[0].0))
         .collect();
-    times.sort_unstable();
-    times.get(times.len().checked_sub(1)? / 2).copied()
+    lower_median(&mut times)
 }
 
 fn list_distinct<'a>(chains: impl Iterator<Item = &'a str>) -> Vec<String> {

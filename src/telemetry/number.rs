@@ -7,7 +7,7 @@ use serde::{Deserialize, Deserializer, de};
 use super::ask::AskError;
 
 /// A non-negative int64 as Go's JSON writes it: decimal digits in a string.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Decimal(pub u64);
 
 /// An unsigned integer as Ethereum writes it: `0x` and hexadecimal digits.
@@ -58,11 +58,7 @@ pub(super) fn hex(text: &str) -> Option<u64> {
 /// An unsigned integer of up to 256 bits in hexadecimal digits after `0x`, as long as it fits into 128.
 pub(super) fn wide_hex(text: &str) -> Option<u128> {
     let digits = text.strip_prefix("0x").filter(|digits| (1..=64).contains(&digits.len()))?;
-    let significant = digits.trim_start_matches('0');
-    if !digits.bytes().all(|byte| byte.is_ascii_hexdigit()) || significant.len() > 32 {
-        return None;
-    }
-    if significant.is_empty() { Some(0) } else { u128::from_str_radix(significant, 16).ok() }
+    digits.bytes().all(|byte| byte.is_ascii_hexdigit()).then(|| u128::from_str_radix(digits, 16).ok()).flatten()
 }
 
 /// Converts an amount in the smallest unit into coins, in millionths.

@@ -120,7 +120,7 @@ impl Answered {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Schedule {
     demand: Demand,
     answers: Vec<Answered>,
@@ -140,17 +140,7 @@ pub(crate) struct Schedule {
 
 impl Schedule {
     pub fn new(demand: Demand) -> Self {
-        let (is_overdue, has_jumped, had_trouble) = (false, false, false);
-        Self {
-            demand,
-            answers: Vec::new(),
-            head: None,
-            is_overdue,
-            has_jumped,
-            had_trouble,
-            late_since: None,
-            unfinished_at: None,
-        }
+        Self { demand, ..Self::default() }
     }
 
     /// See [`super::Source::note_delay`].

@@ -266,12 +266,8 @@ struct Blockchain {
 struct Meta {
     block_id: BlockId,
     header: Header,
-    #[serde(default = "none")]
+    #[serde(default)]
     num_txs: Decimal,
-}
-
-const fn none() -> Decimal {
-    Decimal(0)
 }
 
 #[derive(Deserialize)]

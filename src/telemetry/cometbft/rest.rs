@@ -5,6 +5,7 @@ use std::{collections::VecDeque, sync::Arc};
 
 use bech32::{Bech32, Hrp};
 use mainstay_core::{
+    encoding::hex,
     governance::Slashing,
     signal::{Mono, Signal, Unknown, Value, text::excerpt},
 };
@@ -345,11 +346,7 @@ async fn consensus_prefix(session: &Session<'_>) -> Result<String, AskError> {
 
 /// The address of a consensus key in the chain's format.
 fn consensus_address(prefix: &str, hexadecimal: &str) -> Result<String, AskError> {
-    let bytes: Option<Vec<u8>> = (0..hexadecimal.len())
-        .step_by(2)
-        .map(|at| hexadecimal.get(at..at + 2).and_then(|pair| u8::from_str_radix(pair, 16).ok()))
-        .collect();
-    let bytes = bytes.filter(|bytes| bytes.len() == 20);
+    let bytes = hex(hexadecimal).filter(|bytes| bytes.len() == 20);
     let bytes = bytes.ok_or_else(|| AskError::invalid("the address of the node's key is not 20 bytes long"))?;
     let readable = Hrp::parse(prefix);
     let readable = readable.map_err(|error| AskError::invalid(&format!("invalid address prefix: {error}")))?;

@@ -8,6 +8,7 @@ use std::{
 
 use mainstay_core::governance::Slashing;
 use mainstay_net::{Client, Deadline};
+use prost::Message;
 use serde::Deserialize;
 
 use super::decode::base64;
@@ -31,6 +32,20 @@ struct Response {
     value: String,
 }
 
+#[derive(Message)]
+struct ParamsResponse {
+    #[prost(message, optional, tag = "1")]
+    params: Option<Params>,
+}
+
+#[derive(Message)]
+struct Params {
+    #[prost(uint64, optional, tag = "1")]
+    signed_blocks_window: Option<u64>,
+    #[prost(string, tag = "2")]
+    min_signed_per_window: String,
+}
+
 /// Reads from a node how many blocks of the window may be missed; `None` if it does not answer, or the chain has no such
 /// rule.
 pub async fn allowed_misses(client: &Client, ip: IpAddr, port: u16) -> Option<u64> {
@@ -45,55 +60,9 @@ pub fn read_allowed_misses(body: &[u8]) -> Option<u64> {
     if code != 0 {
         return None;
     }
-    // `params` is the answer's only field.
-    let answer = base64(&value, CAP)?;
-    let Field::Bytes(params) = field(&answer, 1)? else { return None };
-    let Field::Number(window) = field(params, 1)? else { return None };
-    let Field::Bytes(least) = field(params, 2)? else { return None };
-    let least = decimal(std::str::from_utf8(least).ok()?)? / MICRO;
+    let params = ParamsResponse::decode(&*base64(&value, CAP)?).ok()?.params?;
+    let (window, least) = (params.signed_blocks_window?, decimal(&params.min_signed_per_window)? / MICRO);
     Some(Slashing { window, min_signed: u32::try_from(least).ok().filter(|least| *least <= 1_000_000)? }.allowed())
-}
-
-/// A field of a protocol buffers message.
-enum Field<'a> {
-    Number(u64),
-    Bytes(&'a [u8]),
-}
-
-/// The first field with this number.
-fn field(message: &[u8], wanted: u64) -> Option<Field<'_>> {
-    let mut rest = message;
-    while !rest.is_empty() {
-        let key = number(&mut rest)?;
-        let value = match key & 7 {
-            0 => Field::Number(number(&mut rest)?),
-            2 => {
-                let length = usize::try_from(number(&mut rest)?).ok()?;
-                let (bytes, after) = rest.split_at_checked(length)?;
-                rest = after;
-                Field::Bytes(bytes)
-            }
-            _ => return None,
-        };
-        if key >> 3 == wanted {
-            return Some(value);
-        }
-    }
-    None
-}
-
-/// A varint.
-fn number(rest: &mut &[u8]) -> Option<u64> {
-    let mut value = 0_u64;
-    for shift in (0..64).step_by(7) {
-        let (byte, after) = rest.split_first()?;
-        *rest = after;
-        value |= u64::from(byte & 0x7f).checked_shl(shift)?;
-        if byte & 0x80 == 0 {
-            return Some(value);
-        }
-    }
-    None
 }
 
 #[cfg(test)]
