@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use mainstay_core::signal::{Unknown, text::excerpt};
-use mainstay_net::{Answer, BEGINNING, BODY_CAP, Client, Deadline, Failure};
+use mainstay_net::{Answer, BEGINNING, BODY_CAP, Client, Failure};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Deserializer, de::DeserializeOwned};
 use serde_json::{Value as Json, json};
@@ -67,8 +67,8 @@ impl Endpoint {
 }
 
 impl Session<'_> {
-    fn begin_request(&self) -> Result<Deadline, AskError> {
-        self.limit.begin_request().map_err(AskError::Failed)
+    fn url(&self, path: &str) -> String {
+        format!("{}{path}", self.base)
     }
 
     /// The answer to a GET, whatever its status.
@@ -78,8 +78,7 @@ impl Session<'_> {
 
     /// The same for an answer of up to `cap` bytes.
     pub async fn fetch_up_to(&self, path: &str, cap: usize) -> Result<Answer, AskError> {
-        let url = format!("{}{path}", self.base);
-        self.client.get(&url, self.begin_request()?, cap).await.map_err(AskError::Failed)
+        Ok(self.client.get(&self.url(path), self.limit.begin_request()?, cap).await?)
     }
 
     /// The same with a header that is no secret.
@@ -91,23 +90,19 @@ impl Session<'_> {
     ) -> Result<Answer, AskError> {
         let mut headers = http::HeaderMap::new();
         headers.insert(name, http::HeaderValue::from_static(value));
-        let url = format!("{}{path}", self.base);
-        self.client.get_as(&url, &headers, self.begin_request()?, BODY_CAP).await.map_err(AskError::Failed)
+        Ok(self.client.get_as(&self.url(path), &headers, self.limit.begin_request()?, BODY_CAP).await?)
     }
 
     /// The answer to a GET of nested JSON objects, for the sake of `field`. A large one ends before the later field `list`.
     pub async fn fetch_before(&self, path: &str, field: &str, list: &str) -> Result<Answer, AskError> {
-        let (url, field, key) = (format!("{}{path}", self.base), format!("\"{field}\""), format!("\"{list}\""));
+        let (url, field, key) = (self.url(path), format!("\"{field}\""), format!("\"{list}\""));
         let find = |body: &[u8], key: &str| memchr::memmem::find(body, key.as_bytes());
         let is_enough = |body: &[u8]| find(body, &key).is_some_and(|at| find(&body[..at], &field).is_some());
-        let mut answer = self
-            .client
-            .get_beginning(&url, self.begin_request()?, LIST_CAP, &is_enough)
-            .await
-            .map_err(AskError::Failed)?;
+        let mut answer =
+            self.client.get_beginning(&url, self.limit.begin_request()?, LIST_CAP, &is_enough).await?;
         let body = &mut answer.body;
         if body.len() == BODY_CAP || (body.len() == BEGINNING && is_enough(body)) {
-            let at = find(body, &key).ok_or(AskError::Failed(Failure::TooLarge(BODY_CAP)))?;
+            let at = find(body, &key).ok_or(Failure::TooLarge(BODY_CAP))?;
             body.truncate(at + key.len());
             let count = |brace| memchr::memchr_iter(brace, body).count();
             let end = format!(":null{}", "}".repeat(count(b'{').saturating_sub(count(b'}'))));
@@ -133,18 +128,12 @@ impl Session<'_> {
 
     /// The answer to a POST, whatever its status.
     pub async fn send(&self, path: &str, body: &Json) -> Result<Answer, AskError> {
-        self.client
-            .post(&format!("{}{path}", self.base), body, self.begin_request()?, BODY_CAP)
-            .await
-            .map_err(AskError::Failed)
+        Ok(self.client.post(&self.url(path), body, self.limit.begin_request()?, BODY_CAP).await?)
     }
 
     /// See [`Client::get_headers`].
     pub async fn fetch_headers(&self, path: &str) -> Result<Answer, AskError> {
-        self.client
-            .get_headers(&format!("{}{path}", self.base), self.begin_request()?)
-            .await
-            .map_err(AskError::Failed)
+        Ok(self.client.get_headers(&self.url(path), self.limit.begin_request()?).await?)
     }
 
     /// The result of a JSON-RPC 2.0 call, and its latency.
@@ -163,9 +152,9 @@ impl Session<'_> {
         params: Json,
         cap: usize,
     ) -> Result<(T, Duration), AskError> {
-        let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-        let answer = self.client.post(self.base, &question, self.begin_request()?, cap).await;
-        let Answer { status, body, latency } = answer.map_err(AskError::Failed)?;
+        let question = rpc_call(method, &params);
+        let Answer { status, body, latency } =
+            self.client.post(self.base, &question, self.limit.begin_request()?, cap).await?;
         // Some servers send RPC errors with an HTTP error status; the RPC error says more.
         match outcome(&body) {
             Err(unsupported @ AskError::Unusable(Unknown::Unsupported)) => Err(unsupported),
@@ -218,6 +207,23 @@ impl From<Unknown> for AskError {
     fn from(why: Unknown) -> Self {
         Self::Unusable(why)
     }
+}
+
+impl From<Failure> for AskError {
+    fn from(failure: Failure) -> Self {
+        Self::Failed(failure)
+    }
+}
+
+impl From<AskError> for Unknown {
+    fn from(error: AskError) -> Self {
+        error.unknown()
+    }
+}
+
+/// The body of a JSON-RPC 2.0 call.
+pub(super) fn rpc_call(method: &str, params: &Json) -> Json {
+    json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params})
 }
 
 fn document_of<T: DeserializeOwned>(answer: &Answer) -> Result<T, AskError> {

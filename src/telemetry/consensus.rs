@@ -180,17 +180,13 @@ impl Consensus {
         // Every client has this path: 404 means that it has no state yet.
         match session.get::<Data<Checkpoints>>(PATH).await {
             Ok(Data { data: Checkpoints { finalized } }) => {
-                report.set(Signal::Finalized, Value::Whole(finalized.epoch.0));
-                report.set(Signal::FinalityLag, Value::of_whole(epoch.saturating_sub(finalized.epoch.0)));
+                report.set_finalized(finalized.epoch.0, Some(epoch));
                 // All nodes must have the same finalized checkpoint in the same epoch.
                 if let Some(hash) = Hash::of_hex(&finalized.root).filter(|_| finalized.epoch.0 > 0) {
                     report.reported.blocks.push(Block { height: finalized.epoch.0, hash, app_hash: None });
                 }
             }
-            Err(error) => {
-                report.put(Signal::Finalized, Err(error.unknown()));
-                report.put(Signal::FinalityLag, Err(error.unknown()));
-            }
+            Err(error) => report.lack(&[Signal::Finalized, Signal::FinalityLag], &error.unknown()),
         }
     }
 }

@@ -95,17 +95,13 @@ impl Execution {
         let head = match latest {
             Ok(Some(head)) => head,
             Ok(None) => return report.put(Signal::Head, Err(Unknown::Invalid("there is no latest block".into()))),
-            Err(error) => {
-                let why = error.unknown();
-                report.put(Signal::Head, Err(why.clone()));
-                return report.put(Signal::BlockHash, Err(why));
-            }
+            Err(error) => return report.lack(&[Signal::Head, Signal::BlockHash], &error.unknown()),
         };
         report.set_head(head.number.0);
         report.put(Signal::BlockHash, Ok(Value::Text(identifier(&head.hash))));
         report.put(Signal::BlockTimeSkew, skew(head.timestamp.0, clock));
-        if let Some(share) = head.gas_limit.and_then(|limit| share(head.gas_used.0, limit.0)) {
-            report.set(Signal::GasUtilisation, share);
+        if let Some(Hex(limit @ 1..)) = head.gas_limit {
+            report.set(Signal::GasUtilisation, ratio(head.gas_used.0, limit));
         }
         self.pace(&head, report);
         self.last = Some(head);
@@ -116,10 +112,8 @@ impl Execution {
         let fresh = self.last.as_ref().filter(|last| head.number.0 > last.number.0);
         let Some(last) = fresh else {
             // Without a new block the pace is unknown, not zero.
-            for signal in [Signal::BlockInterval, Signal::TxThroughput, Signal::GasThroughput] {
-                report.put(signal, Err(Unknown::NotYet));
-            }
-            return;
+            let signals = [Signal::BlockInterval, Signal::TxThroughput, Signal::GasThroughput];
+            return report.lack(&signals, &Unknown::NotYet);
         };
         let blocks = head.number.0 - last.number.0;
         let seconds = u64::try_from(
@@ -139,12 +133,7 @@ impl Execution {
         let finalized = ask!(self.support, "finalized", question);
         let head = self.last.as_ref().map(|last| last.number.0);
         match finalized {
-            Ok(Some(block)) => {
-                report.set(Signal::Finalized, Value::Whole(block.number.0));
-                if let Some(head) = head {
-                    report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(block.number.0)));
-                }
-            }
+            Ok(Some(block)) => report.set_finalized(block.number.0, head),
             // A new chain, or the consensus client has not reported finality yet.
             Ok(None) => report.put(Signal::Finalized, Err(Unknown::Invalid("no block is final yet".into()))),
             // Clients without the `finalized` tag answer with all kinds of errors.
@@ -261,10 +250,6 @@ pub(super) fn skew(time: u64, clock: &dyn Clock) -> Result<Value, Unknown> {
 pub(super) fn ratio(of: u64, to: u64) -> Value {
     let micros = u128::from(of) * 1_000_000 / u128::from(to.max(1));
     Value::Micros(i64::try_from(micros).unwrap_or(i64::MAX))
-}
-
-fn share(of: u64, whole: u64) -> Option<Value> {
-    (whole > 0).then(|| ratio(of, whole))
 }
 
 /// Calls a contract that returns a list of 32-byte words.

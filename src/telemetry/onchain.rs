@@ -107,11 +107,7 @@ impl OnChain {
                 why = Unknown::OurSide("the network's reference has no `rest` URL".into());
                 continue;
             };
-            let reported = match endpoint.session() {
-                Ok(session) => self.reported(&session).await,
-                Err(why) => Err(AskError::Unusable(why)),
-            };
-            match reported {
+            match self.reported(endpoint).await {
                 Ok(answer) if answer.block_time.is_some_and(|time| time < recent_from) => old.push(answer),
                 Ok(answer) => return Ok(answer),
                 Err(error) => why = error.unknown(),
@@ -120,7 +116,8 @@ impl OnChain {
         old.into_iter().max_by_key(|answer| answer.block_time).ok_or(why)
     }
 
-    async fn reported(&self, session: &Session<'_>) -> Result<Answer, AskError> {
+    async fn reported(&self, endpoint: &Endpoint) -> Result<Answer, AskError> {
+        let session = &endpoint.session()?;
         self.verify(session).await?;
         match &self.query {
             OnChainQuery::Feed { contract, heartbeat } => feed(session, contract, *heartbeat).await,

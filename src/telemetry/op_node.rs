@@ -131,9 +131,8 @@ impl Node for OpNode {
                 report.put(signal, skew(time, report.clock));
             }
         }
-        if let Some(BlockRef { number: finalized, .. }) = status.finalized_l2 {
-            report.set(Signal::Finalized, Value::Whole(finalized));
-            report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized)));
+        if let Some(finalized) = status.finalized_l2 {
+            report.set_finalized(finalized.number, Some(head));
         }
         report.put(Signal::DerivationAge, self.measure_derivation(&status));
         if self.support.wants_version()

@@ -133,7 +133,7 @@ impl Prometheus {
             encoded(&query.filled()),
             end - seconds
         );
-        let series: Vec<Range> = self.get(&path, deadline).await.map_err(|error| error.unknown())?;
+        let series: Vec<Range> = self.get(&path, deadline).await?;
         let mut history = History::new();
         for Range { metric, values } in series {
             let Some(target) = query.target_of(&metric) else { continue };
@@ -170,7 +170,7 @@ impl Prometheus {
         let text = query.filled();
         let ask = async |text: &str, step: &str| {
             let path = format!("/api/v1/query?query={}{step}", encoded(text));
-            self.get::<Instant>(&path, deadline).await.map_err(|error| error.unknown())
+            self.get::<Instant>(&path, deadline).await
         };
         let values = ask(&text, "").await?;
         // For an expression this is the time of the query, for a selector the time of the sample. A query may end in a

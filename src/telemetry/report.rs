@@ -79,6 +79,14 @@ impl<'a> Report<'a> {
         }
     }
 
+    /// `head` is in the unit of `finalized`.
+    pub fn set_finalized(&mut self, finalized: u64, head: Option<u64>) {
+        self.set(Signal::Finalized, Value::Whole(finalized));
+        if let Some(head) = head {
+            self.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized)));
+        }
+    }
+
     /// Notes the answer with the head. It shows whether the node answers, unless an earlier request took `earlier` to do so.
     pub fn answered_by<T>(
         &mut self,
@@ -122,14 +130,19 @@ impl<'a> Report<'a> {
 
     /// Sets the value in an answer, or the reason why there is none.
     pub fn report<T>(&mut self, signal: Signal, answer: Result<T, AskError>, value: impl FnOnce(T) -> Value) {
-        self.put(signal, answer.map(value).map_err(|error| error.unknown()));
+        self.put(signal, answer.map(value).map_err(Unknown::from));
     }
 
-    /// Sets this reason for all signals without a value.
-    pub fn rest(&mut self, why: &Unknown) {
-        for signal in self.signals {
+    /// Sets this reason for those of `signals` that have no value.
+    pub fn lack(&mut self, signals: &[Signal], why: &Unknown) {
+        for signal in signals {
             self.put(*signal, Err(why.clone()));
         }
+    }
+
+    /// The same for all signals.
+    pub fn rest(&mut self, why: &Unknown) {
+        self.lack(self.signals, why);
     }
 
     /// Ends the poll because its first request failed. Only a refused connection or no answer sets `reachable` to 0.

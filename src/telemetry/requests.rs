@@ -10,7 +10,7 @@ use mainstay_net::Clock;
 use serde_json::{Value as Json, json};
 
 use super::{
-    ask::{AskError, Endpoint, Session, document, outcome},
+    ask::{AskError, Endpoint, Session, document, outcome, rpc_call},
     extract::Values,
     heights::Heights,
     http_json::{converted, text},
@@ -75,18 +75,12 @@ impl Requests {
     ) -> Result<(Json, Duration), AskError> {
         let path = fill_in_height(request.path.as_ref().unwrap_or(&self.api_path), height);
         let parse = |text: &str| document::<Json>(fill_in_height(text, height).as_bytes());
-        let answer =
-            match (&request.call, &request.body) {
-                (Some(call), _) => session
-                    .send(
-                        &path,
-                        &json!({"jsonrpc": "2.0", "id": 1, "method": call.method, "params": parse(&call.params)?}),
-                    )
-                    .await?,
-                (_, Some(body)) => session.send(&path, &parse(body)?).await?,
-                _ if request.is_in_headers => session.fetch_headers(&path).await?,
-                _ => session.fetch(&path).await?,
-            };
+        let answer = match (&request.call, &request.body) {
+            (Some(call), _) => session.send(&path, &rpc_call(&call.method, &parse(&call.params)?)).await?,
+            (_, Some(body)) => session.send(&path, &parse(body)?).await?,
+            _ if request.is_in_headers => session.fetch_headers(&path).await?,
+            _ => session.fetch(&path).await?,
+        };
         let found = match &request.call {
             None => document(&answer.body),
             // Bitcoin Core and NEAR send these errors with an HTTP status, which says less.
@@ -194,7 +188,7 @@ impl Requests {
                     .filter(|hash| !hash.is_empty())
                     .ok_or_else(|| AskError::invalid(&format!("{pointer}: no hash in the document")))
             };
-            let found = answer.and_then(find).map_err(|error| error.unknown());
+            let found = answer.and_then(find).map_err(Unknown::from);
             let hash = found.as_deref().ok().and_then(parse_hash).filter(|_| asks.contains(&height));
             blocks.extend(hash.map(|hash| Block { height, hash, app_hash: None }));
             self.last_hash = found.map(|hash| Value::Text(identifier(&hash)));

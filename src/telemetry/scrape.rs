@@ -121,10 +121,7 @@ pub(super) async fn read_page(
         )),
         Piece::Body(bytes) => lines.piece(bytes),
     };
-    let (status, latency) = client
-        .stream(url, ACCEPT, Deadline::within(timeout), PAGE_CAP, &mut on)
-        .await
-        .map_err(AskError::Failed)?;
+    let (status, latency) = client.stream(url, ACCEPT, Deadline::within(timeout), PAGE_CAP, &mut on).await?;
     let summary = lines.finish();
     if status != 200 {
         return Err(AskError::invalid(&format!("HTTP {status}")));

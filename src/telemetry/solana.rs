@@ -128,18 +128,14 @@ impl Solana {
     }
 
     async fn finality(session: &Session<'_>, slot: u64, report: &mut Report<'_>) {
-        let finalized = session.call::<u64>("getSlot", json!([{"commitment": "finalized"}])).await;
-        if let Ok(finalized) = &finalized {
-            report.set(Signal::FinalityLag, Value::of_whole(slot.saturating_sub(*finalized)));
-            let time = session.call::<Option<i64>>("getBlockTime", json!([finalized])).await;
-            if let Ok(Some(time)) = time {
-                report.put(
-                    Signal::BlockTimeSkew,
-                    number::since(time.saturating_mul(1_000_000), report.clock.wall()),
-                );
-            }
+        let finalized = match session.call("getSlot", json!([{"commitment": "finalized"}])).await {
+            Ok(finalized) => finalized,
+            Err(error) => return report.lack(&[Signal::Finalized], &error.unknown()),
+        };
+        report.set_finalized(finalized, Some(slot));
+        if let Ok(Some(time)) = session.call::<Option<i64>>("getBlockTime", json!([finalized])).await {
+            report.put(Signal::BlockTimeSkew, number::since(time.saturating_mul(1_000_000), report.clock.wall()));
         }
-        report.report(Signal::Finalized, finalized, Value::Whole);
     }
 
     async fn throughput(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
@@ -161,10 +157,7 @@ impl Solana {
         let VoteAccounts { current, delinquent } = match reported {
             Ok(reported) => reported,
             Err(error) => {
-                for signal in [Signal::Signing, Signal::Jailed, Signal::LastSignedAge] {
-                    report.put(signal, Err(error.unknown()));
-                }
-                return;
+                return report.lack(&[Signal::Signing, Signal::Jailed, Signal::LastSignedAge], &error.unknown());
             }
         };
         let Some(account) = current.first().or(delinquent.first()) else {

@@ -9,7 +9,10 @@ use mainstay_net::{Client, Deadline};
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::{Value, json};
 
-use crate::{ask::outcome, number::Hex};
+use crate::{
+    ask::{outcome, rpc_call},
+    number::Hex,
+};
 
 const WITHIN: Duration = Duration::from_secs(2);
 /// Bytes.
@@ -24,10 +27,7 @@ pub async fn drop_blocks_above_head(client: &Client, url: &str) -> Result<u64, S
 }
 
 async fn call<T: DeserializeOwned>(client: &Client, url: &str, method: &str, params: Value) -> Result<T, String> {
-    let question = json!({"jsonrpc": "2.0", "id": 1, "method": method, "params": params});
-    let answer = client
-        .post(url, &question, Deadline::within(WITHIN), LONGEST_ANSWER)
-        .await
-        .map_err(|why| format!("{method}: {why}"))?;
+    let answer = client.post(url, &rpc_call(method, &params), Deadline::within(WITHIN), LONGEST_ANSWER).await;
+    let answer = answer.map_err(|why| format!("{method}: {why}"))?;
     outcome(&answer.body).map_err(|error| format!("{method}: {}", error.unknown()))
 }

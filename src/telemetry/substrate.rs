@@ -90,11 +90,10 @@ impl Substrate {
             let hash = session.call::<String>("chain_getFinalizedHead", json!([])).await?;
             session.call::<Header>("chain_getHeader", json!([hash])).await
         };
-        let finalized = finalized.await;
-        if let (Some(head), Ok(finalized)) = (head, &finalized) {
-            report.set(Signal::FinalityLag, Value::of_whole(head.saturating_sub(finalized.number.0)));
+        match finalized.await {
+            Ok(finalized) => report.set_finalized(finalized.number.0, head),
+            Err(error) => report.lack(&[Signal::Finalized], &error.unknown()),
         }
-        report.report(Signal::Finalized, finalized, |header| Value::Whole(header.number.0));
     }
 
     async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], head: u64, report: &mut Report<'_>) {

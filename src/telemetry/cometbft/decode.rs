@@ -59,7 +59,7 @@ pub struct Metas {
 
 /// Decodes `/status` of a node of `chain_id`.
 pub fn status(body: &[u8], chain_id: &str, wall_now: Wall) -> Result<Status, Unknown> {
-    read_status(body, &Expected::exactly(chain_id), wall_now).map_err(|error| error.unknown())
+    read_status(body, &Expected::exactly(chain_id), wall_now).map_err(Unknown::from)
 }
 
 pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> Result<Status, AskError> {
@@ -72,7 +72,7 @@ pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> R
         verify(&uri_outcome::<Identity>(body)?.node_info).and(Err(error))
     })?;
     let (chain, version) = (verify(&node_info)?, node_info.version);
-    let skew = number::time(&sync_info.latest_block_time).map_err(|error| error.unknown()).and_then(|time| {
+    let skew = number::time(&sync_info.latest_block_time).map_err(Unknown::from).and_then(|time| {
         let now = wall_now.0.checked_mul(1000);
         now.and_then(|now| now.checked_sub(time)).ok_or_else(|| Unknown::Invalid("time out of range".into()))
     });
@@ -94,17 +94,17 @@ pub(crate) fn read_status(body: &[u8], expected: &Expected, wall_now: Wall) -> R
 
 /// Decodes the number of peers from `/net_info`.
 pub fn peers(body: &[u8]) -> Result<u64, Unknown> {
-    uri_outcome::<NetInfo>(body).map(|info| info.n_peers.0).map_err(|error| error.unknown())
+    Ok(uri_outcome::<NetInfo>(body)?.n_peers.0)
 }
 
 /// Decodes the number of pending transactions from `/num_unconfirmed_txs`.
 pub fn mempool(body: &[u8]) -> Result<u64, Unknown> {
-    uri_outcome::<Unconfirmed>(body).map(|pool| pool.total.0).map_err(|error| error.unknown())
+    Ok(uri_outcome::<Unconfirmed>(body)?.total.0)
 }
 
 /// Decodes `/consensus_state`: the original height/round/step, and the round.
 pub fn round(body: &[u8]) -> Result<(String, u64), Unknown> {
-    let at = uri_outcome::<ConsensusState>(body).map_err(|error| error.unknown())?.round_state.at;
+    let at = uri_outcome::<ConsensusState>(body)?.round_state.at;
     let round = at.split('/').nth(1).and_then(number::decimal);
     match round.filter(|_| at.len() <= 64) {
         Some(round) => Ok((at, round)),
@@ -115,7 +115,7 @@ pub fn round(body: &[u8]) -> Result<(String, u64), Unknown> {
 /// Decodes the head that more than half of the peers have from `/dump_consensus_state`. A peer reports the height that it
 /// is deciding, and 0 until it has sent any.
 pub fn peers_head(body: &[u8]) -> Result<Option<u64>, Unknown> {
-    let ConsensusDump { peers } = uri_outcome(body).map_err(|error| error.unknown())?;
+    let ConsensusDump { peers } = uri_outcome(body)?;
     let states = peers.into_iter().filter_map(|peer| peer.peer_state);
     let mut heads: Vec<_> = states.filter_map(|state| state.round_state.height.0.checked_sub(1)).collect();
     Ok(lower_median(&mut heads))
@@ -123,7 +123,7 @@ pub fn peers_head(body: &[u8]) -> Result<Option<u64>, Unknown> {
 
 /// Decodes the application's state from `/abci_info`; `None` before the first block.
 pub fn state(body: &[u8]) -> Result<Option<AppState>, Unknown> {
-    let AbciInfo { response } = uri_outcome(body).map_err(|error| error.unknown())?;
+    let AbciInfo { response } = uri_outcome(body)?;
     let height = match response.last_block_height.as_deref() {
         None | Some("" | "0") => return Ok(None),
         Some(text) => number::decimal(text).ok_or_else(|| Unknown::Invalid("invalid last_block_height".into()))?,
@@ -134,8 +134,8 @@ pub fn state(body: &[u8]) -> Result<Option<AppState>, Unknown> {
 
 /// Decodes blocks from `/blockchain`.
 pub fn metas(body: &[u8]) -> Result<Metas, Unknown> {
-    let Blockchain { block_metas } = uri_outcome(body).map_err(|error| error.unknown())?;
-    let time = |meta: &Meta| number::time(&meta.header.time).map_err(|error| error.unknown());
+    let Blockchain { block_metas } = uri_outcome(body)?;
+    let time = |meta: &Meta| number::time(&meta.header.time);
     let blocks = block_metas
         .iter()
         .filter_map(|meta| {
@@ -157,7 +157,7 @@ pub fn metas(body: &[u8]) -> Result<Metas, Unknown> {
 
 /// The error in an answer with an HTTP status other than 200: its RPC error, or its beginning.
 pub fn complaint(status: u16, body: &[u8]) -> Unknown {
-    match outcome::<serde::de::IgnoredAny>(body).map_err(|error| error.unknown()) {
+    match outcome::<serde::de::IgnoredAny>(body).map_err(Unknown::from) {
         Err(Unknown::Unsupported) => Unknown::Unsupported,
         Err(Unknown::Invalid(said)) => Unknown::Invalid(format!("HTTP {status}: {said}")),
         _ => Unknown::Invalid(format!("HTTP {status}")),

@@ -5,7 +5,7 @@ use serde::{Deserialize, de::IgnoredAny};
 use serde_json::json;
 
 use super::status::{CAP, WITHIN, status_at};
-use crate::ask::{AskError, outcome};
+use crate::ask::{AskError, outcome, rpc_call};
 use mainstay_core::signal::Unknown;
 
 #[derive(Deserialize)]
@@ -27,7 +27,7 @@ pub async fn node_id(client: &Client, base: &str) -> Option<String> {
 /// `peers`: as `ID@ADDRESS:PORT`. They are not persistent, because those would replace the configured ones.
 pub async fn dial_peers(client: &Client, base: &str, peers: &[String]) -> Result<(), String> {
     let params = json!({"peers": peers, "persistent": false, "unconditional": false, "private": false});
-    let question = json!({"jsonrpc": "2.0", "id": 1, "method": "dial_peers", "params": params});
+    let question = rpc_call("dial_peers", &params);
     let answer =
         client.post(base, &question, Deadline::within(WITHIN), CAP).await.map_err(|why| why.to_string())?;
     match outcome::<IgnoredAny>(&answer.body) {

@@ -186,9 +186,7 @@ impl Rest {
             }
         }
         if let Err(error) = asked {
-            for signal in SLASHING.signals {
-                report.put(*signal, Err(error.unknown()));
-            }
+            report.lack(SLASHING.signals, &error.unknown());
         }
     }
 

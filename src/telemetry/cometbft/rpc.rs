@@ -146,14 +146,11 @@ impl CometBft {
                     self.pace = Some((head, interval, throughput));
                 }
                 Ok(_) => {}
-                Err(error) => {
-                    report.put(Signal::BlockInterval, Err(error.unknown()));
-                    report.put(Signal::TxThroughput, Err(error.unknown()));
-                }
+                Err(error) => report.lack(&[Signal::BlockInterval, Signal::TxThroughput], &error.unknown()),
             }
         }
-        let known = self.pace.clone().map(|(_, interval, throughput)| (interval, throughput));
-        let (interval, throughput) = known.map_or((None, None), |(one, other)| (Some(one), Some(other)));
+        let (interval, throughput) =
+            self.pace.clone().map(|(_, interval, throughput)| (interval, throughput)).unzip();
         report.put(Signal::BlockInterval, interval.ok_or(Unknown::NotYet));
         report.put(Signal::TxThroughput, throughput.ok_or(Unknown::NotYet));
     }
@@ -189,10 +186,7 @@ impl CometBft {
                 report.set(Signal::Round, Value::Whole(round));
                 report.set(Signal::RoundAge, Value::of_millis(now.since(since)));
             }
-            Err(error) => {
-                report.put(Signal::Round, Err(error.unknown()));
-                report.put(Signal::RoundAge, Err(error.unknown()));
-            }
+            Err(error) => report.lack(&[Signal::Round, Signal::RoundAge], &error.unknown()),
         }
     }
 }
@@ -218,25 +212,14 @@ impl Node for CometBft {
             }
         };
         report.answered(latency);
-        let Status {
-            chain,
-            version,
-            head,
-            hash,
-            block_time_skew,
-            syncing,
-            signing,
-            address,
-            key,
-            has_first_block,
-        } = status;
-        report.reported.has_first_block = has_first_block;
+        report.reported.has_first_block = status.has_first_block;
         self.support.count_poll();
-        self.support.version(&version);
-        report.reported.identity = Some(Identity { chain, version });
+        self.support.version(&status.version);
+        report.reported.identity = Some(Identity { chain: status.chain, version: status.version });
+        let Status { head, syncing, signing, address, .. } = status;
         report.set_head(head);
-        report.set(Signal::BlockHash, Value::Text(hash));
-        report.put(Signal::BlockTimeSkew, block_time_skew.map(Value::Micros));
+        report.set(Signal::BlockHash, Value::Text(status.hash));
+        report.put(Signal::BlockTimeSkew, status.block_time_skew.map(Value::Micros));
         report.set(Signal::Syncing, flag(syncing));
         // A node that catches up reports the voting power at an old height.
         let signs = (signing || !syncing).then_some(signing);
@@ -247,7 +230,7 @@ impl Node for CometBft {
             self.pace(session, head, report).await;
         }
         self.blocks(session, asks, head, report).await;
-        let key = Key { address, public: key, signs };
+        let key = Key { address, public: status.key, signs };
         // A validator that is jailed or tombstoned loses its voting power.
         let (is_first, has_changed) = (self.key.is_none(), self.key.as_ref() != Some(&key));
         if report.asks_or(has_changed && !is_first, if signing { &SIGNER } else { &ROUND }) {
