@@ -199,10 +199,10 @@ impl AnySource {
     /// A beacon node has none: its `sync_distance` follows the clock, and grows in a halt too.
     fn peer_heads(&mut self) -> Option<&mut PeerHeads> {
         match self {
-            Self::CometBft(source) => Some(&mut source.peer_heads),
-            Self::Execution(source) => Some(&mut source.peer_heads),
-            Self::Substrate(source) => Some(&mut source.peer_heads),
-            Self::Solana(source) => Some(&mut source.peer_heads),
+            Self::CometBft(source) => Some(&mut source.node.peer_heads),
+            Self::Execution(source) => Some(&mut source.node.peer_heads),
+            Self::Substrate(source) => Some(&mut source.node.peer_heads),
+            Self::Solana(source) => Some(&mut source.node.peer_heads),
             _ => None,
         }
     }

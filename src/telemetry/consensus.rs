@@ -7,7 +7,7 @@
 use mainstay_core::{
     policy::CONSENSUS,
     signal::{
-        Block, Hash, Identity, Signal, Value,
+        Block, Hash, Signal, Value,
         text::{excerpt, identifier},
     },
 };
@@ -18,10 +18,10 @@ use super::{
     execution::FINALITY,
     forks,
     number::{self, Decimal, Quantity},
+    polled_node::PolledNode,
     report::{Report, flag},
     schedule::Question,
     source::{Asked, Expected, Node},
-    support::Support,
     validators::Validators,
 };
 
@@ -30,9 +30,7 @@ const PEERS: Question = Question::detail(&[Signal::Peers]);
 
 #[derive(Clone, Debug)]
 pub struct Consensus {
-    endpoint: Endpoint,
-    chain: Expected,
-    support: Support,
+    node: PolledNode,
     spec: Option<BeaconSpec>,
     validators: Validators,
     /// The epochs of the forks that the node knows.
@@ -154,11 +152,9 @@ impl Sync {
 
 impl Consensus {
     /// `chain` is the configuration's name or the genesis validators root.
-    pub const fn new(endpoint: Endpoint, chain: Expected, validators: Vec<String>) -> Self {
+    pub fn new(endpoint: Endpoint, chain: Expected, validators: Vec<String>) -> Self {
         Self {
-            endpoint,
-            chain,
-            support: Support::new(),
+            node: PolledNode::new(endpoint, chain),
             spec: None,
             validators: Validators::new(validators),
             forks: None,
@@ -170,7 +166,7 @@ impl Consensus {
         if let Some(spec) = &self.spec {
             return Ok(spec.clone());
         }
-        let spec = BeaconSpec::read(session, &self.chain).await?;
+        let spec = BeaconSpec::read(session, &self.node.chain).await?;
         self.spec = Some(spec.clone());
         Ok(spec)
     }
@@ -193,11 +189,11 @@ impl Consensus {
 
 impl Node for Consensus {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (CONSENSUS, &self.endpoint)
+        (CONSENSUS, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.support.lost();
+        self.node.forget();
         self.spec = None;
     }
 
@@ -210,12 +206,11 @@ impl Node for Consensus {
             status => return Err(AskError::invalid(&format!("HTTP {status} to /eth/v1/node/syncing"))),
         };
         report.answered(latency);
-        let refresh = self.support.wants_version();
+        let refresh = self.node.support.wants_version();
         if refresh && let Ok(Data { data: Version { name } }) = session.get("/eth/v1/node/version").await {
-            self.support.version(&excerpt(name.as_bytes()));
+            self.node.support.version(&excerpt(name.as_bytes()));
         }
-        let version = self.support.known_version().to_owned();
-        report.reported.identity = Some(Identity { chain: spec.name.clone(), version });
+        report.reported.identity = Some(self.node.support.identity(spec.name.clone()));
         let mut head = syncing.head_slot.0;
         if report.asks_or(syncing.is_syncing, &HEADER) {
             let header = session.get::<Data<Header>>("/eth/v1/beacon/headers/head").await;

@@ -10,10 +10,7 @@ use std::time::Duration;
 use mainstay_core::{
     encoding::hex,
     policy::{EXECUTION, SYNC_PROGRESS},
-    signal::{
-        Block, Hash, Identity, Signal, Unknown, Value,
-        text::{excerpt, identifier},
-    },
+    signal::{Block, Hash, Signal, Unknown, Value, text::identifier},
 };
 use mainstay_net::Clock;
 use serde::{Deserialize, de::IgnoredAny};
@@ -22,14 +19,12 @@ use serde_json::{Value as Json, json};
 use super::{
     ask::{AskError, Endpoint, Session},
     forks,
-    heights::Heights,
     number::{self, Hex, Quantity},
-    peer_heads::PeerHeads,
+    polled_node::PolledNode,
     readiness,
     report::{Report, flag},
     schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
-    support::{Support, ask},
     syncing::Syncing,
 };
 
@@ -44,17 +39,11 @@ pub(super) const FINALITY: Question =
 
 #[derive(Clone, Debug)]
 pub struct Execution {
-    endpoint: Endpoint,
-    chain: Expected,
-    support: Support,
-    /// The chain's id, as the node last reported it.
-    verified: String,
+    pub(crate) node: PolledNode,
     /// The last known head.
     last: Option<Header>,
-    heights: Heights,
     /// The Unix times of the forks that the node knows.
     forks: Option<Vec<u64>>,
-    pub(crate) peer_heads: PeerHeads,
 }
 
 #[derive(Clone, Debug, Deserialize)]
@@ -77,17 +66,8 @@ struct Pool {
 
 impl Execution {
     /// `chain` is the chain ID in decimal digits.
-    pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self {
-            endpoint,
-            chain,
-            support: Support::new(),
-            verified: String::new(),
-            last: None,
-            heights: Heights::new(),
-            forks: None,
-            peer_heads: PeerHeads::new(),
-        }
+    pub fn new(endpoint: Endpoint, chain: Expected) -> Self {
+        Self { node: PolledNode::new(endpoint, chain), last: None, forks: None }
     }
 
     fn note_head(&mut self, latest: Result<Option<Header>, AskError>, report: &mut Report<'_>) {
@@ -129,8 +109,9 @@ impl Execution {
     }
 
     async fn finality(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
-        let question = session.call::<Option<Header>>("eth_getBlockByNumber", json!(["finalized", false]));
-        let finalized = ask!(self.support, "finalized", question);
+        // Only this question goes through `support` with that method, so a refusal stops no other.
+        let params = json!(["finalized", false]);
+        let finalized = self.node.support.call::<Option<Header>>(session, "eth_getBlockByNumber", params).await;
         let head = self.last.as_ref().map(|last| last.number.0);
         match finalized {
             Ok(Some(block)) => report.set_finalized(block.number.0, head),
@@ -144,31 +125,31 @@ impl Execution {
 
     async fn syncing(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
         let now = report.clock.mono();
-        let asks_peers = self.last.as_ref().is_some_and(|head| self.peer_heads.is_due(head.number.0, now));
+        let asks_peers = self.last.as_ref().is_some_and(|head| self.node.peer_heads.is_due(head.number.0, now));
         if !report.asks_or(asks_peers, &SYNCING) {
             return;
         }
-        let syncing = ask!(self.support, "eth_syncing", session.call::<Syncing>("eth_syncing", json!([])));
+        let syncing = self.node.support.call::<Syncing>(session, "eth_syncing", json!([])).await;
         if let Some(progress) = syncing.as_ref().ok().and_then(Syncing::progress) {
             report.set(SYNC_PROGRESS, Value::Whole(progress));
         }
         if asks_peers {
             let highest = syncing.as_ref().ok().and_then(Syncing::highest_block);
-            report.reported.peers_head = self.peer_heads.note(highest, now);
+            report.reported.peers_head = self.node.peer_heads.note(highest, now);
         }
         // Besu 26.2 to 26.8 answers `false` throughout a snap sync, while its latest block is genesis (besu issue 10961).
         let is_first_sync = self.last.as_ref().is_some_and(|head| head.number.0 == 0)
-            && self.support.known_version().to_lowercase().starts_with("besu/");
+            && self.node.support.known_version().to_lowercase().starts_with("besu/");
         report.report(Signal::Syncing, syncing, |syncing| flag(is_first_sync || syncing.holds()));
     }
 
     async fn details(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
         if report.asks(&PEERS) {
-            let peers = ask!(self.support, "net_peerCount", session.call::<Quantity>("net_peerCount", json!([])));
+            let peers = self.node.support.call::<Quantity>(session, "net_peerCount", json!([])).await;
             report.report(Signal::Peers, peers, |peers| Value::Whole(peers.0));
         }
         if report.asks(&MEMPOOL) {
-            let pool = ask!(self.support, "txpool_status", session.call::<Pool>("txpool_status", json!([])));
+            let pool = self.node.support.call::<Pool>(session, "txpool_status", json!([])).await;
             report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.pending.0));
         }
         if report.asks(&FINALITY) {
@@ -179,22 +160,20 @@ impl Execution {
     /// The cheapest call, and it shows whether the node is of the right chain. Returns its latency.
     async fn verify_chain(&mut self, session: &Session<'_>) -> Result<Duration, AskError> {
         let (Hex(id), latency) = session.timed("eth_chainId", json!([])).await?;
-        self.verified = id.to_string();
-        self.chain.check(&[&self.verified, &format!("{id:#x}")])?;
+        let decimal = id.to_string();
+        self.node.chain.check(&[&decimal, &format!("{id:#x}")])?;
+        self.node.verified = Some(decimal);
         Ok(latency)
     }
 
     /// Reports the blocks at the heights in `asks`, each once.
     async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], report: &mut Report<'_>) {
         let head = self.last.as_ref().map_or(0, |last| last.number.0);
-        for height in self.heights.due(asks, head) {
+        for height in self.node.heights.due(asks, head) {
             let at = json!([format!("{height:#x}"), false]);
             let reported = session.call::<Option<Header>>("eth_getBlockByNumber", at).await;
-            // A missing block below the head was pruned, so it is not requested again.
-            if !matches!(reported, Err(AskError::Failed(_))) {
-                self.heights.settle(height);
-            }
-            let block = reported.ok().flatten().filter(|block| block.number.0 == height);
+            let block =
+                self.node.heights.note(height, reported).flatten().filter(|block| block.number.0 == height);
             if let Some(hash) = block.and_then(|block| Hash::of_hex(&block.hash)) {
                 report.reported.blocks.push(Block { height, hash, app_hash: None });
             }
@@ -204,12 +183,11 @@ impl Execution {
 
 impl Node for Execution {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (EXECUTION, &self.endpoint)
+        (EXECUTION, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.support.lost();
-        self.heights.clear();
+        self.node.forget();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
@@ -217,18 +195,19 @@ impl Node for Execution {
         let latest = session.timed("eth_getBlockByNumber", json!(["latest", false])).await;
         let latest = report.answered_by(latest, earlier)?;
         self.note_head(latest, report);
-        let refresh = self.support.wants_version();
-        if refresh && let Ok(version) = session.call::<String>("web3_clientVersion", json!([])).await {
-            self.support.version(&excerpt(version.as_bytes()));
-        }
-        let version = self.support.known_version().to_owned();
-        report.reported.identity = Some(Identity { chain: self.verified.clone(), version });
+        let refresh = self.node.support.renew_version(session, "web3_clientVersion").await;
+        report.reported.identity = self.node.verified.clone().map(|chain| self.node.support.identity(chain));
         self.syncing(session, report).await;
         self.details(session, report).await;
         self.blocks(session, asks, report).await;
         if report.asks(&READINESS) {
-            let ready =
-                ask!(self.support, "readiness", readiness::is_ready(session, self.support.known_version()));
+            let support = &mut self.node.support;
+            let ready = if support.offers("readiness") {
+                let ready = readiness::is_ready(session, support.known_version()).await;
+                support.learn("readiness", ready)
+            } else {
+                Err(AskError::unsupported())
+            };
             report.report(Signal::ClientReady, ready, flag);
         }
         if refresh {

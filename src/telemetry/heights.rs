@@ -1,14 +1,12 @@
 //! Tracks the heights at which a network compares its nodes: each node reports its block at each of them once.
 
+use super::ask::AskError;
+
 /// Heights whose block was reported, or is known to be unavailable.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Heights(Vec<u64>);
 
 impl Heights {
-    pub const fn new() -> Self {
-        Self(Vec::new())
-    }
-
     /// The heights still to be reported by a node with this head. Heights that are no longer in `asks` are forgotten.
     pub fn due(&mut self, asks: &[u64], head: u64) -> Vec<u64> {
         self.0.retain(|height| asks.contains(height));
@@ -20,9 +18,12 @@ impl Heights {
         self.0.push(height);
     }
 
-    /// Forgets all heights after a failed poll, because another node may have replaced this one.
-    pub fn clear(&mut self) {
-        self.0.clear();
+    /// Notes the answer about a height. A missing block below the head was pruned, so it is not requested again.
+    pub fn note<T>(&mut self, height: u64, answer: Result<T, AskError>) -> Option<T> {
+        if !matches!(answer, Err(AskError::Failed(_))) {
+            self.settle(height);
+        }
+        answer.ok()
     }
 }
 
@@ -32,7 +33,7 @@ mod tests {
 
     #[test]
     fn each_height_is_due_until_it_is_settled() {
-        let mut heights = Heights::new();
+        let mut heights = Heights::default();
         assert_eq!(heights.due(&[10, 20, 30], 25), [10, 20]);
         heights.settle(10);
         assert_eq!(heights.due(&[10, 20, 30], 25), [20]);

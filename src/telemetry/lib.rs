@@ -29,6 +29,7 @@ mod number;
 mod onchain;
 mod op_node;
 mod peer_heads;
+mod polled_node;
 mod prometheus;
 mod readiness;
 mod report;

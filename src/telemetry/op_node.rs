@@ -8,7 +8,7 @@
 
 use mainstay_core::{
     policy::{DERIVES_WITHIN, OP_NODE},
-    signal::{Identity, Signal, Unknown, Value, text::excerpt},
+    signal::{Signal, Unknown, Value},
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -17,21 +17,17 @@ use super::{
     ask::{AskError, Endpoint, Session},
     execution::skew,
     number::Quantity,
+    polled_node::PolledNode,
     report::Report,
     schedule::Question,
     source::{Asked, Expected, Node},
-    support::{Support, ask},
 };
 
 const PEERS: Question = Question::detail(&[Signal::Peers]);
 
 #[derive(Clone, Debug)]
 pub struct OpNode {
-    endpoint: Endpoint,
-    chain: Expected,
-    support: Support,
-    /// The chain's id, once it was verified.
-    verified: Option<String>,
+    node: PolledNode,
     /// The L1 block that it derives from with its safe head, and the time of its L1 head when these last changed.
     derived: Option<([u64; 2], u64)>,
     has_derived: bool,
@@ -66,18 +62,18 @@ struct PeerStats {
 
 impl OpNode {
     /// `chain` is the rollup's chain id.
-    pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self { endpoint, chain, support: Support::new(), verified: None, derived: None, has_derived: false }
+    pub fn new(endpoint: Endpoint, chain: Expected) -> Self {
+        Self { node: PolledNode::new(endpoint, chain), derived: None, has_derived: false }
     }
 
     /// Read once, and again after a failed poll.
     async fn verify_chain(&mut self, session: &Session<'_>) -> Result<String, AskError> {
-        if let Some(chain) = &self.verified {
+        if let Some(chain) = &self.node.verified {
             return Ok(chain.clone());
         }
         let id = session.call::<RollupConfig>("optimism_rollupConfig", json!([])).await?.l2_chain_id.0;
-        self.chain.check(&[&id.to_string(), &format!("{id:#x}")])?;
-        Ok(self.verified.insert(id.to_string()).clone())
+        self.node.chain.check(&[&id.to_string(), &format!("{id:#x}")])?;
+        Ok(self.node.verified.insert(id.to_string()).clone())
     }
 
     /// By the time of its L1 head, so that an L1 node that stands does not count against it.
@@ -107,12 +103,11 @@ impl OpNode {
 
 impl Node for OpNode {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (OP_NODE, &self.endpoint)
+        (OP_NODE, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.verified = None;
-        self.support.lost();
+        self.node.forget();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, _: &[u64]) -> Asked {
@@ -135,21 +130,14 @@ impl Node for OpNode {
             report.set_finalized(finalized.number, Some(head));
         }
         report.put(Signal::DerivationAge, self.measure_derivation(&status));
-        if self.support.wants_version()
-            && let Ok(version) = session.call::<String>("optimism_version", json!([])).await
-        {
-            self.support.version(&excerpt(version.as_bytes()));
-        }
-        report.reported.identity =
-            chain.map(|chain| Identity { chain, version: self.support.known_version().to_owned() });
+        self.node.support.renew_version(session, "optimism_version").await;
+        report.reported.identity = chain.map(|chain| self.node.support.identity(chain));
         report.reported.is_sequencing =
-            ask!(self.support, "admin_sequencerActive", session.call("admin_sequencerActive", json!([]))).ok();
+            self.node.support.call(session, "admin_sequencerActive", json!([])).await.ok();
         if report.asks(&PEERS) {
             report.reported.has_conductor =
-                ask!(self.support, "admin_conductorEnabled", session.call("admin_conductorEnabled", json!([])))
-                    .ok();
-            let peers =
-                ask!(self.support, "opp2p_peerStats", session.call::<PeerStats>("opp2p_peerStats", json!([])));
+                self.node.support.call(session, "admin_conductorEnabled", json!([])).await.ok();
+            let peers = self.node.support.call::<PeerStats>(session, "opp2p_peerStats", json!([])).await;
             report.report(Signal::Peers, peers, |peers| Value::Whole(peers.connected));
         }
         Ok(())

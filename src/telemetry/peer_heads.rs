@@ -7,7 +7,7 @@ const WHILE_AHEAD: u64 = 10_000;
 /// The same otherwise: a halt may last for days, and the answer may be large.
 const WHILE_LEVEL: u64 = 60_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct PeerHeads {
     pub is_wanted: bool,
     /// The node's head, and when to ask if it is still there.
@@ -15,10 +15,6 @@ pub(crate) struct PeerHeads {
 }
 
 impl PeerHeads {
-    pub const fn new() -> Self {
-        Self { is_wanted: false, next: None }
-    }
-
     /// Call it with every head.
     pub fn is_due(&mut self, head: u64, now: Mono) -> bool {
         self.next.take_if(|(known, _)| *known != head);
@@ -40,7 +36,7 @@ mod tests {
 
     /// The seconds of the questions in two minutes of polls.
     fn questions(is_wanted: bool, head: impl Fn(u64) -> u64, peers_head: u64) -> Vec<u64> {
-        let mut peers = PeerHeads { is_wanted, ..PeerHeads::new() };
+        let mut peers = PeerHeads { is_wanted, ..PeerHeads::default() };
         let is_asked = |second: &u64| {
             let is_due = peers.is_due(head(*second), Mono(second * 1000));
             if is_due {

@@ -50,7 +50,7 @@ impl Requests {
             signals,
             details: None,
             identity: None,
-            heights: Heights::new(),
+            heights: Heights::default(),
             last_hash: Err(Unknown::NotYet),
         }
     }

@@ -5,7 +5,7 @@
 
 use mainstay_core::{
     policy::SOLANA,
-    signal::{Block, Hash, Identity, Mono, Signal, Unknown, Value, text::excerpt},
+    signal::{Block, Hash, Mono, Signal, Unknown, Value, text::excerpt},
 };
 use serde::Deserialize;
 use serde_json::json;
@@ -13,13 +13,11 @@ use serde_json::json;
 use super::{
     ask::{AskError, Endpoint, Session},
     execution::ratio,
-    heights::Heights,
     number,
-    peer_heads::PeerHeads,
+    polled_node::PolledNode,
     report::{Report, flag},
     schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
-    support::{Support, ask},
     vote_accounts::VoteAccounts,
 };
 
@@ -35,17 +33,12 @@ const THROUGHPUT: Question = Question::detail(&[Signal::TxThroughput]).of(AskedO
 
 #[derive(Clone, Debug)]
 pub struct Solana {
-    endpoint: Endpoint,
-    chain: Expected,
+    pub(crate) node: PolledNode,
     vote_account: Option<String>,
-    support: Support,
-    verified: Option<String>,
-    heights: Heights,
     /// The last vote, and when it was first seen.
     voted: Option<(u64, Mono)>,
     /// The identity that the node runs with, and when it was asked for.
     key: Option<(Option<String>, Mono)>,
-    pub(crate) peer_heads: PeerHeads,
 }
 
 #[derive(Deserialize)]
@@ -74,40 +67,30 @@ struct SlotBlock {
 
 impl Solana {
     /// `chain` is the genesis hash.
-    pub const fn new(endpoint: Endpoint, chain: Expected, vote_account: Option<String>) -> Self {
-        Self {
-            endpoint,
-            chain,
-            vote_account,
-            support: Support::new(),
-            verified: None,
-            heights: Heights::new(),
-            voted: None,
-            key: None,
-            peer_heads: PeerHeads::new(),
-        }
+    pub fn new(endpoint: Endpoint, chain: Expected, vote_account: Option<String>) -> Self {
+        Self { node: PolledNode::new(endpoint, chain), vote_account, voted: None, key: None }
     }
 
     async fn identity(&mut self, session: &Session<'_>) -> Result<String, AskError> {
-        if let Some(genesis) = &self.verified {
+        if let Some(genesis) = &self.node.verified {
             return Ok(genesis.clone());
         }
-        let genesis = self.chain.show_hash(&session.call::<String>("getGenesisHash", json!([])).await?);
-        self.chain.check(&[&genesis])?;
-        self.verified = Some(genesis.clone());
+        let genesis = self.node.chain.show_hash(&session.call::<String>("getGenesisHash", json!([])).await?);
+        self.node.chain.check(&[&genesis])?;
+        self.node.verified = Some(genesis.clone());
         Ok(genesis)
     }
 
     async fn read_key(&mut self, session: &Session<'_>, now: Mono) -> Option<String> {
         if self.key.as_ref().is_none_or(|(_, at)| now.since(*at) >= KEY_EVERY) {
-            let answer = ask!(self.support, "getIdentity", session.call::<NodeKey>("getIdentity", json!([])));
+            let answer = self.node.support.call::<NodeKey>(session, "getIdentity", json!([])).await;
             self.key = Some((answer.ok().map(|of| of.identity).filter(|key| base58(key).is_some()), now));
         }
         self.key.as_ref()?.0.clone()
     }
 
     async fn health(&mut self, session: &Session<'_>, slot: u64, report: &mut Report<'_>) {
-        let asks_peers = self.peer_heads.is_due(slot, report.clock.mono());
+        let asks_peers = self.node.peer_heads.is_due(slot, report.clock.mono());
         if !report.asks_or(asks_peers, &HEALTH) {
             return;
         }
@@ -123,7 +106,7 @@ impl Solana {
         }
         if asks_peers {
             let peers_head = behind.map(|behind| slot.saturating_add(behind));
-            report.reported.peers_head = self.peer_heads.note(peers_head, report.clock.mono());
+            report.reported.peers_head = self.node.peer_heads.note(peers_head, report.clock.mono());
         }
     }
 
@@ -139,8 +122,7 @@ impl Solana {
     }
 
     async fn throughput(&mut self, session: &Session<'_>, report: &mut Report<'_>) {
-        let samples = session.call::<Vec<Sample>>("getRecentPerformanceSamples", json!([1]));
-        match ask!(self.support, "getRecentPerformanceSamples", samples) {
+        match self.node.support.call::<Vec<Sample>>(session, "getRecentPerformanceSamples", json!([1])).await {
             Ok(samples) => {
                 if let Some(sample) = samples.first().filter(|sample| sample.seconds > 0) {
                     report.set(Signal::TxThroughput, ratio(sample.transactions, sample.seconds));
@@ -177,8 +159,8 @@ impl Solana {
     }
 
     async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], head: u64, report: &mut Report<'_>) {
-        for height in self.heights.due(asks, head) {
-            if !self.support.offers("getBlock") {
+        for height in self.node.heights.due(asks, head) {
+            if !self.node.support.offers("getBlock") {
                 return;
             }
             let form = json!([height, {
@@ -188,10 +170,10 @@ impl Solana {
             let reported = session.call::<Option<SlotBlock>>("getBlock", form).await;
             // A skipped slot is an error in this method, so it is not requested again.
             if matches!(&reported, Err(AskError::Unusable(Unknown::Invalid(_)))) {
-                self.heights.settle(height);
+                self.node.heights.settle(height);
             }
-            if let Ok(Some(block)) = self.support.learn("getBlock", reported) {
-                self.heights.settle(height);
+            if let Ok(Some(block)) = self.node.support.learn("getBlock", reported) {
+                self.node.heights.settle(height);
                 if let Some(hash) = base58(&block.blockhash) {
                     report.reported.blocks.push(Block { height, hash, app_hash: None });
                 }
@@ -202,14 +184,12 @@ impl Solana {
 
 impl Node for Solana {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (SOLANA, &self.endpoint)
+        (SOLANA, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.verified = None;
+        self.node.forget();
         self.key = None;
-        self.heights.clear();
-        self.support.lost();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
@@ -218,12 +198,12 @@ impl Node for Solana {
         let (slot, latency) = session.timed::<u64>("getSlot", json!([{"commitment": "processed"}])).await?;
         report.answered(latency);
         report.set_head(slot);
-        if self.support.wants_version()
+        if self.node.support.wants_version()
             && let Ok(version) = session.call::<Versions>("getVersion", json!([])).await
         {
-            self.support.version(&excerpt(version.core.as_bytes()));
+            self.node.support.version(&excerpt(version.core.as_bytes()));
         }
-        report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
+        report.reported.identity = Some(self.node.support.identity(chain));
         if report.is_of_target() {
             report.reported.address = self.read_key(session, clock.mono()).await;
         }

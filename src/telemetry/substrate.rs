@@ -5,24 +5,19 @@
 
 use mainstay_core::{
     policy::SUBSTRATE,
-    signal::{
-        Block, Hash, Identity, Signal, Value,
-        text::{excerpt, identifier},
-    },
+    signal::{Block, Hash, Signal, Value, text::identifier},
 };
-use serde::Deserialize;
+use serde::{Deserialize, de::IgnoredAny};
 use serde_json::json;
 
 use super::{
     ask::{AskError, Endpoint, Session},
     execution::FINALITY,
-    heights::Heights,
     number::Hex,
-    peer_heads::PeerHeads,
+    polled_node::PolledNode,
     report::{Report, flag},
     schedule::{AskedOf, Question},
     source::{Asked, Expected, Node},
-    support::{Support, ask},
 };
 
 const HEALTH: Question = Question::evidence(&[Signal::Peers, Signal::Syncing]).of(AskedOf::TargetsAndReferences);
@@ -31,13 +26,7 @@ const MEMPOOL: Question = Question::detail(&[Signal::Mempool]);
 
 #[derive(Clone, Debug)]
 pub struct Substrate {
-    endpoint: Endpoint,
-    chain: Expected,
-    support: Support,
-    /// The chain's name, once it was verified.
-    verified: Option<String>,
-    heights: Heights,
-    pub(crate) peer_heads: PeerHeads,
+    pub(crate) node: PolledNode,
 }
 
 /// `highestBlock` is the best block that the node has seen at its peers, or else its own.
@@ -61,27 +50,20 @@ struct Header {
 
 impl Substrate {
     /// `chain` is the chain's name or its genesis hash.
-    pub const fn new(endpoint: Endpoint, chain: Expected) -> Self {
-        Self {
-            endpoint,
-            chain,
-            support: Support::new(),
-            verified: None,
-            heights: Heights::new(),
-            peer_heads: PeerHeads::new(),
-        }
+    pub fn new(endpoint: Endpoint, chain: Expected) -> Self {
+        Self { node: PolledNode::new(endpoint, chain) }
     }
 
     /// The chain's name. Read once, and again after a failed poll.
     async fn identity(&mut self, session: &Session<'_>) -> Result<String, AskError> {
-        if let Some(name) = &self.verified {
+        if let Some(name) = &self.node.verified {
             return Ok(name.clone());
         }
         let name = session.call::<String>("system_chain", json!([])).await?;
         let genesis = session.call::<Option<String>>("chain_getBlockHash", json!([0])).await?.unwrap_or_default();
-        let name = self.chain.show(&name);
-        self.chain.check(&[&name, &genesis])?;
-        self.verified = Some(name.clone());
+        let name = self.node.chain.show(&name);
+        self.node.chain.check(&[&name, &genesis])?;
+        self.node.verified = Some(name.clone());
         Ok(name)
     }
 
@@ -101,17 +83,15 @@ impl Substrate {
             let hash = session.call::<Option<String>>("chain_getBlockHash", json!([head])).await;
             report.report(Signal::BlockHash, hash, |hash| Value::Text(identifier(&hash.unwrap_or_default())));
         }
-        if self.peer_heads.is_due(head, report.clock.mono()) {
+        if self.node.peer_heads.is_due(head, report.clock.mono()) {
             let state = session.call::<SyncState>("system_syncState", json!([])).await;
             report.reported.peers_head =
-                self.peer_heads.note(state.ok().map(|state| state.highest_block), report.clock.mono());
+                self.node.peer_heads.note(state.ok().map(|state| state.highest_block), report.clock.mono());
         }
-        for height in self.heights.due(asks, head) {
+        for height in self.node.heights.due(asks, head) {
             let reported = session.call::<Option<String>>("chain_getBlockHash", json!([height])).await;
-            if !matches!(reported, Err(AskError::Failed(_))) {
-                self.heights.settle(height);
-            }
-            if let Some(hash) = reported.ok().flatten().and_then(|hash| Hash::of_hex(&hash)) {
+            let hash = self.node.heights.note(height, reported).flatten();
+            if let Some(hash) = hash.and_then(|hash| Hash::of_hex(&hash)) {
                 report.reported.blocks.push(Block { height, hash, app_hash: None });
             }
         }
@@ -120,13 +100,11 @@ impl Substrate {
 
 impl Node for Substrate {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (SUBSTRATE, &self.endpoint)
+        (SUBSTRATE, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.verified = None;
-        self.heights.clear();
-        self.support.lost();
+        self.node.forget();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
@@ -144,12 +122,8 @@ impl Node for Substrate {
             Ok(head) => report.set_head(*head),
             Err(error) => report.put(Signal::Head, Err(error.unknown())),
         }
-        if self.support.wants_version()
-            && let Ok(version) = session.call::<String>("system_version", json!([])).await
-        {
-            self.support.version(&excerpt(version.as_bytes()));
-        }
-        report.reported.identity = Some(Identity { chain, version: self.support.known_version().to_owned() });
+        self.node.support.renew_version(session, "system_version").await;
+        report.reported.identity = Some(self.node.support.identity(chain));
         if report.asks(&FINALITY) {
             Self::finality(session, head.as_ref().ok().copied(), report).await;
         }
@@ -158,8 +132,8 @@ impl Node for Substrate {
         }
         if report.asks(&MEMPOOL) {
             // An unsafe RPC method, disabled on most public endpoints.
-            let pending = session.call::<Vec<serde::de::IgnoredAny>>("author_pendingExtrinsics", json!([]));
-            let pool = ask!(self.support, "author_pendingExtrinsics", pending);
+            let pool =
+                self.node.support.call::<Vec<IgnoredAny>>(session, "author_pendingExtrinsics", json!([])).await;
             report.report(Signal::Mempool, pool, |pool| Value::Whole(pool.len() as u64));
         }
         Ok(())

@@ -3,12 +3,14 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::signal::Unknown;
+use mainstay_core::signal::{Identity, Unknown, text::excerpt};
+use serde::de::DeserializeOwned;
+use serde_json::{Value as Json, json};
 
-use super::ask::AskError;
+use super::ask::{AskError, Session};
 
 /// The version of one node and the methods that it lacks.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Support {
     version: String,
     /// For how many more polls each method is left out.
@@ -20,11 +22,6 @@ pub(super) struct Support {
 const VERSION_EVERY: u32 = 60;
 
 impl Support {
-    /// The state before the first poll.
-    pub const fn new() -> Self {
-        Self { version: String::new(), missing: BTreeMap::new(), polls: 0 }
-    }
-
     /// Whether this poll must read the version. True after a failed poll, because the node may have been replaced.
     pub fn wants_version(&mut self) -> bool {
         let wants = self.polls.is_multiple_of(VERSION_EVERY);
@@ -44,6 +41,19 @@ impl Support {
             version.clone_into(&mut self.version);
             self.missing.clear();
         }
+    }
+
+    /// Reads the version by a JSON-RPC method if this poll must, and returns whether it had to.
+    pub async fn renew_version(&mut self, session: &Session<'_>, method: &str) -> bool {
+        let is_due = self.wants_version();
+        if is_due && let Ok(version) = session.call::<String>(method, json!([])).await {
+            self.version(&excerpt(version.as_bytes()));
+        }
+        is_due
+    }
+
+    pub fn identity(&self, chain: String) -> Identity {
+        Identity { chain, version: self.version.clone() }
     }
 
     /// The last known version; empty if there is none.
@@ -67,20 +77,20 @@ impl Support {
         }
         answer
     }
-}
 
-/// Sends a request unless the node is known to lack the method.
-macro_rules! ask {
-    ($support:expr, $method:literal, $question:expr) => {
-        if $support.offers($method) {
-            let answer = $question.await;
-            $support.learn($method, answer)
-        } else {
-            Err($crate::ask::AskError::unsupported())
+    /// The result of a JSON-RPC call, which is not sent if the node is known to lack the method.
+    pub async fn call<T: DeserializeOwned>(
+        &mut self,
+        session: &Session<'_>,
+        method: &'static str,
+        params: Json,
+    ) -> Result<T, AskError> {
+        if !self.offers(method) {
+            return Err(AskError::unsupported());
         }
-    };
+        self.learn(method, session.call(method, params).await)
+    }
 }
-pub(super) use ask;
 
 #[cfg(test)]
 mod tests {
@@ -88,7 +98,7 @@ mod tests {
 
     #[test]
     fn missing_method_is_retried_from_time_to_time() {
-        let mut support = Support::new();
+        let mut support = Support::default();
         assert!(support.learn("txpool_status", Err::<(), _>(AskError::unsupported())).is_err());
         let is_offered = |_| {
             support.count_poll();
@@ -99,7 +109,7 @@ mod tests {
 
     #[test]
     fn missing_method_is_retried_after_a_version_change() {
-        let mut support = Support::new();
+        let mut support = Support::default();
         support.version("geth/1");
         assert!(support.offers("txpool_status"));
         assert!(support.learn("txpool_status", Err::<(), _>(AskError::unsupported())).is_err());

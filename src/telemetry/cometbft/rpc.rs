@@ -19,13 +19,11 @@ use super::{
 use crate::{
     ask::{AskError, Endpoint, Session},
     execution::ratio,
-    heights::Heights,
-    peer_heads::PeerHeads,
+    polled_node::PolledNode,
     report::{Report, flag},
     schedule::{AskedOf, Question},
     shared::SharedAnswers,
     source::{Asked, Expected, Node},
-    support::Support,
 };
 
 /// Block interval and throughput are measured over this many blocks.
@@ -47,37 +45,22 @@ const SIGNER: Question = Question::evidence(&[Signal::Round, Signal::RoundAge, S
 
 #[derive(Clone, Debug)]
 pub struct CometBft {
-    endpoint: Endpoint,
-    chain: Expected,
+    pub(crate) node: PolledNode,
     /// Boxed, because many nodes have none.
     rest: Option<Box<Rest>>,
-    support: Support,
     /// Height, round and step, and when they were first seen.
     round: Option<(String, Mono)>,
     /// The head at the last measurement, the block interval, and transactions per second.
     pace: Option<(u64, Value, Value)>,
-    heights: Heights,
     key: Option<Key>,
     /// What is left of [`BUSY_POLLS`].
     busy_polls: u8,
-    pub(crate) peer_heads: PeerHeads,
 }
 
 impl CometBft {
     pub fn new(endpoint: Endpoint, chain: Expected, rest: Option<Rest>) -> Self {
-        let (round, pace, key, rest) = (None, None, None, rest.map(Box::new));
-        Self {
-            endpoint,
-            chain,
-            rest,
-            support: Support::new(),
-            round,
-            pace,
-            heights: Heights::new(),
-            key,
-            busy_polls: 0,
-            peer_heads: PeerHeads::new(),
-        }
+        let node = PolledNode::new(endpoint, chain);
+        Self { node, rest: rest.map(Box::new), round: None, pace: None, key: None, busy_polls: 0 }
     }
 
     pub(crate) fn share(&mut self, shared: &SharedAnswers) {
@@ -110,24 +93,20 @@ impl CometBft {
         path: &'static str,
         read: impl FnOnce(&[u8]) -> Result<T, Unknown>,
     ) -> Result<T, AskError> {
-        if !self.support.offers(path) {
+        if !self.node.support.offers(path) {
             return Err(AskError::unsupported());
         }
         let answer = fetch(session, path).await.and_then(|body| Ok(read(&body)?));
-        self.support.learn(path, answer)
+        self.node.support.learn(path, answer)
     }
 
     /// Reports the blocks at the heights in `asks`, each once.
     async fn blocks(&mut self, session: &Session<'_>, asks: &[u64], head: u64, report: &mut Report<'_>) {
-        for height in self.heights.due(asks, head) {
+        for height in self.node.heights.due(asks, head) {
             let path = format!("/blockchain?minHeight={height}&maxHeight={height}");
             let metas = fetch(session, &path).await.and_then(|body| Ok(decode::metas(&body)?));
-            // A missing block below the head was pruned, so it is not requested again.
-            if !matches!(metas, Err(AskError::Failed(_))) {
-                self.heights.settle(height);
-            }
             let of_height = |metas: decode::Metas| metas.blocks.into_iter().find(|block| block.height == height);
-            report.reported.blocks.extend(metas.ok().and_then(of_height));
+            report.reported.blocks.extend(self.node.heights.note(height, metas).and_then(of_height));
         }
     }
 
@@ -193,16 +172,16 @@ impl CometBft {
 
 impl Node for CometBft {
     fn about(&self) -> (&'static [Signal], &Endpoint) {
-        (COMETBFT, &self.endpoint)
+        (COMETBFT, &self.node.endpoint)
     }
 
     fn forget(&mut self) {
-        self.heights.clear();
+        self.node.forget();
     }
 
     async fn ask(&mut self, session: &Session<'_>, report: &mut Report<'_>, asks: &[u64]) -> Asked {
         let clock = report.clock;
-        let (status, latency) = match status(session, &self.chain, clock).await {
+        let (status, latency) = match status(session, &self.node.chain, clock).await {
             Ok(reported) => reported,
             Err(error) => {
                 if let (Some(rest), Some(key)) = (&mut self.rest, &self.key) {
@@ -213,8 +192,8 @@ impl Node for CometBft {
         };
         report.answered(latency);
         report.reported.has_first_block = status.has_first_block;
-        self.support.count_poll();
-        self.support.version(&status.version);
+        self.node.support.count_poll();
+        self.node.support.version(&status.version);
         report.reported.identity = Some(Identity { chain: status.chain, version: status.version });
         let Status { head, syncing, signing, address, .. } = status;
         report.set_head(head);
@@ -236,9 +215,9 @@ impl Node for CometBft {
         if report.asks_or(has_changed && !is_first, if signing { &SIGNER } else { &ROUND }) {
             self.consensus(session, signing, report).await;
         }
-        if !signing && self.peer_heads.is_due(head, clock.mono()) {
+        if !signing && self.node.peer_heads.is_due(head, clock.mono()) {
             let peers_head = self.reported(session, "/dump_consensus_state", decode::peers_head).await;
-            report.reported.peers_head = self.peer_heads.note(peers_head.ok().flatten(), clock.mono());
+            report.reported.peers_head = self.node.peer_heads.note(peers_head.ok().flatten(), clock.mono());
         }
         // Last, so that a silent REST API leaves the RPC its time.
         let key = self.key.insert(key);
