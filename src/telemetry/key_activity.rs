@@ -13,9 +13,9 @@ use tokio::time::Instant;
 use crate::{
     BeaconReader,
     ask::{Endpoint, Session, uri_outcome},
-    cometbft::{SigningKey, commit_at, key_address, signing_key},
+    cometbft::{SigningKey, SyncInfo, commit_at, key_address, signing_key},
     consensus::BeaconSpec,
-    number::Decimal,
+    solana::NodeKey,
     source::Expected,
     vote_accounts::VoteAccounts,
 };
@@ -67,19 +67,6 @@ struct NodeInfo {
     network: String,
 }
 
-#[derive(Deserialize)]
-struct SyncInfo {
-    latest_block_height: Decimal,
-    earliest_block_height: Option<Decimal>,
-    #[serde(default)]
-    catching_up: bool,
-}
-
-#[derive(Deserialize)]
-struct Identity {
-    identity: String,
-}
-
 /// Whether the signatures of such a key can be read on such a chain.
 pub const fn is_readable(family: Family, key: &[u8]) -> bool {
     matches!((family, key.len()), (Family::CometBFT | Family::Solana, 32) | (Family::EthereumConsensus, 48))
@@ -112,7 +99,7 @@ pub async fn read_own_key(client: &Client, base: &str, family: Family) -> Option
     let node = Endpoint::new(client.clone(), Ok(base.into()), 2 * SHORT);
     let session = node.session().ok()?;
     let chain = session.call("getGenesisHash", json!([])).await.ok()?;
-    let Identity { identity } = session.call("getIdentity", json!([])).await.ok()?;
+    let NodeKey { identity } = session.call("getIdentity", json!([])).await.ok()?;
     let mut public = [0; 32];
     bs58::decode(identity).onto(&mut public).ok()?;
     Some(SigningKey { chain, public: public.into() })

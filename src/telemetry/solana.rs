@@ -56,8 +56,8 @@ struct Sample {
 }
 
 #[derive(Deserialize)]
-struct NodeKey {
-    identity: String,
+pub(super) struct NodeKey {
+    pub identity: String,
 }
 
 #[derive(Deserialize)]

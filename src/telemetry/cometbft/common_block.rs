@@ -13,7 +13,7 @@ use mainstay_resources::TrustedBlock;
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::status::{CAP, WITHIN, status_at};
+use super::status::{CAP, SyncInfo, WITHIN, status_at};
 use crate::{
     ask::uri_outcome,
     number::{self, Decimal},
@@ -27,12 +27,6 @@ const OLDEST: i64 = 48 * 3_600;
 #[derive(Deserialize)]
 struct Status {
     sync_info: SyncInfo,
-}
-
-#[derive(Deserialize)]
-struct SyncInfo {
-    latest_block_height: Decimal,
-    earliest_block_height: Option<Decimal>,
 }
 
 /// `None` if no node answers, or two differ. `bases`: the addresses of their RPC.

@@ -4,7 +4,7 @@
 use mainstay_core::encoding::to_hex;
 use mainstay_net::Client;
 use ring::digest::{SHA256, digest};
-use serde::Deserialize;
+use serde_json::Value;
 
 use super::{decode::base64, status::status_at};
 
@@ -18,32 +18,12 @@ pub struct SigningKey {
     pub public: Vec<u8>,
 }
 
-#[derive(Deserialize)]
-struct Status {
-    node_info: NodeInfo,
-    validator_info: ValidatorInfo,
-}
-
-#[derive(Deserialize)]
-struct NodeInfo {
-    network: String,
-}
-
-#[derive(Deserialize)]
-struct ValidatorInfo {
-    pub_key: PubKey,
-}
-
-#[derive(Deserialize)]
-struct PubKey {
-    value: String,
-}
-
 /// Reads the key that a node signs with.
 pub async fn signing_key(client: &Client, base: &str) -> Option<SigningKey> {
-    let Status { node_info, validator_info } = status_at(client, base).await?;
-    let public = base64(&validator_info.pub_key.value, LONGEST).filter(|public| !public.is_empty())?;
-    Some(SigningKey { chain: node_info.network, public })
+    let status: Value = status_at(client, base).await?;
+    let written = status["validator_info"]["pub_key"]["value"].as_str()?;
+    let public = base64(written, LONGEST).filter(|public| !public.is_empty())?;
+    Some(SigningKey { chain: status["node_info"]["network"].as_str()?.to_owned(), public })
 }
 
 /// The address of an Ed25519 key: the beginning of its SHA-256, in capital hexadecimal digits.

@@ -1,27 +1,18 @@
 //! Asks a node to dial others (`rpc/core/net.go`, 0.38).
 
+use mainstay_core::signal::Unknown;
 use mainstay_net::{Client, Deadline};
-use serde::{Deserialize, de::IgnoredAny};
-use serde_json::json;
+use serde::de::IgnoredAny;
+use serde_json::{Value, json};
 
 use super::status::{CAP, WITHIN, status_at};
 use crate::ask::{AskError, outcome, rpc_call};
-use mainstay_core::signal::Unknown;
-
-#[derive(Deserialize)]
-struct Status {
-    node_info: NodeInfo,
-}
-
-#[derive(Deserialize)]
-struct NodeInfo {
-    id: String,
-}
 
 /// The id by which peers know the node with this RPC.
 pub async fn node_id(client: &Client, base: &str) -> Option<String> {
-    let Status { node_info: NodeInfo { id } } = status_at(client, base).await?;
-    (id.len() == 40 && id.bytes().all(|digit| digit.is_ascii_hexdigit())).then_some(id)
+    let status: Value = status_at(client, base).await?;
+    let id = status["node_info"]["id"].as_str()?;
+    (id.len() == 40 && id.bytes().all(|digit| digit.is_ascii_hexdigit())).then(|| id.to_owned())
 }
 
 /// `peers`: as `ID@ADDRESS:PORT`. They are not persistent, because those would replace the configured ones.

@@ -9,9 +9,8 @@ use std::{
 use mainstay_core::governance::Slashing;
 use mainstay_net::{Client, Deadline};
 use prost::Message;
-use serde::Deserialize;
 
-use super::decode::base64;
+use super::{AbciQuery, decode::base64};
 use crate::{ask::uri_outcome, number::decimal};
 
 pub const SLASHING_QUERY: &str = "/abci_query?path=%22/cosmos.slashing.v1beta1.Query/Params%22";
@@ -19,18 +18,6 @@ const CAP: usize = 16 * 1024;
 const WITHIN: Duration = Duration::from_secs(3);
 /// The chain writes ratios with 18 decimal places; a millionth has 6.
 const MICRO: u64 = 10_u64.pow(18 - 6);
-
-#[derive(Deserialize)]
-struct Outer {
-    response: Response,
-}
-
-#[derive(Deserialize)]
-struct Response {
-    #[serde(default)]
-    code: u32,
-    value: String,
-}
 
 #[derive(Message)]
 struct ParamsResponse {
@@ -56,10 +43,8 @@ pub async fn allowed_misses(client: &Client, ip: IpAddr, port: u16) -> Option<u6
 
 /// From the answer to [`SLASHING_QUERY`].
 pub fn read_allowed_misses(body: &[u8]) -> Option<u64> {
-    let Response { code, value } = uri_outcome::<Outer>(body).ok()?.response;
-    if code != 0 {
-        return None;
-    }
+    let AbciQuery { response } = uri_outcome(body).ok()?;
+    let value = response.value.filter(|_| response.code == 0)?;
     let params = ParamsResponse::decode(&*base64(&value, CAP)?).ok()?.params?;
     let (window, least) = (params.signed_blocks_window?, decimal(&params.min_signed_per_window)? / MICRO);
     Some(Slashing { window, min_signed: u32::try_from(least).ok().filter(|least| *least <= 1_000_000)? }.allowed())

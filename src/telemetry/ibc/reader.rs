@@ -9,7 +9,6 @@ use mainstay_core::{
 };
 use mainstay_net::{Client, Clock};
 use parking_lot::Mutex;
-use serde::Deserialize;
 use serde_json::json;
 
 use super::{
@@ -18,8 +17,7 @@ use super::{
 };
 use crate::{
     ask::{AskError, Endpoint},
-    cometbft::decode::read_status,
-    number::Decimal,
+    cometbft::{AbciQuery, decode::read_status},
     source::Expected,
 };
 
@@ -56,21 +54,6 @@ struct Node {
     chain_id: String,
     height: u64,
     rose_at: Mono,
-}
-
-#[derive(Deserialize)]
-struct AbciQuery {
-    response: AbciResponse,
-}
-
-#[derive(Deserialize)]
-struct AbciResponse {
-    #[serde(default)]
-    code: u32,
-    #[serde(default)]
-    log: String,
-    value: Option<String>,
-    height: Option<Decimal>,
 }
 
 impl Reader {
