@@ -54,30 +54,20 @@ pub(super) fn converted(document: &Json, of: &Pick, wall: Wall) -> Result<Value,
 
 /// A number, a flag, or a number in a string, as a value of the given unit.
 pub(super) fn pick(document: &Json, pointer: &str, unit: Unit) -> Result<Value, Unknown> {
-    let refuse = |what: &str| Err(Unknown::Invalid(excerpt(format!("{pointer}: {what}").as_bytes())));
-    match document.pointer(pointer) {
-        None => refuse("not in the document"),
-        Some(Json::Bool(holds)) if matches!(unit, Unit::Flag | Unit::Number | Unit::Count) => {
-            Ok(Value::Whole(u64::from(*holds)))
+    let invalid = |what: &str| Unknown::Invalid(excerpt(format!("{pointer}: {what}").as_bytes()));
+    let found = document.pointer(pointer).ok_or_else(|| invalid("not in the document"))?;
+    match (number::whole(found), found) {
+        (Some(whole), _) if unit.is_whole() && (unit != Unit::Flag || whole <= 1) => Ok(Value::Whole(whole)),
+        #[expect(clippy::cast_precision_loss)]
+        (Some(whole), _) => float::value(whole as f64, unit),
+        (None, Json::Bool(holds)) if matches!(unit, Unit::Flag | Unit::Number | Unit::Count) => Ok(flag(*holds)),
+        (None, Json::Number(number)) => {
+            float::value(number.as_f64().ok_or_else(|| invalid("the number is out of range"))?, unit)
         }
-        Some(Json::Number(number)) => match (number.as_u64(), number.as_f64()) {
-            (Some(whole), _) if unit.is_whole() && (unit != Unit::Flag || whole <= 1) => Ok(Value::Whole(whole)),
-            (_, Some(number)) => float::value(number, unit),
-            _ => refuse("the number is out of range"),
-        },
-        Some(Json::String(text)) => {
-            let whole = number::decimal(text).or_else(|| number::hex(text));
-            match whole {
-                Some(whole) if unit.is_whole() && (unit != Unit::Flag || whole <= 1) => Ok(Value::Whole(whole)),
-                #[expect(clippy::cast_precision_loss)]
-                Some(whole) => float::value(whole as f64, unit),
-                None => match text.parse::<f64>() {
-                    Ok(number) => float::value(number, unit),
-                    Err(_) => refuse("the text is not a number"),
-                },
-            }
+        (None, Json::String(text)) => {
+            float::value(text.parse().map_err(|_| invalid("the text is not a number"))?, unit)
         }
-        Some(_) => refuse("not a number"),
+        (None, _) => Err(invalid("not a number")),
     }
 }
 

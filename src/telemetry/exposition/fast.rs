@@ -5,7 +5,7 @@
 
 use super::{
     Format,
-    scan::{LABEL, LABEL_START, NAME, NAME_START, NUMBER, is, run},
+    scan::{LABEL, LABEL_START, NAME, NAME_START, NUMBER, decimal, is, run},
 };
 
 /// The positions of the parts of a line.
@@ -43,7 +43,7 @@ pub(super) fn shape(bytes: &[u8], at: usize, format: Format) -> Option<Shape> {
         return None;
     }
     let value = place + 1;
-    let number = number(bytes, value)?;
+    let number = decimal(bytes, value)?;
     let end = match bytes.get(number) {
         Some(b'\n') => number,
         Some(b' ') => time(bytes, number + 1, format)?,
@@ -91,27 +91,6 @@ fn quote(bytes: &[u8], at: usize) -> Option<usize> {
     let rest = bytes.get(at..)?;
     let stop = rest.iter().position(|byte| matches!(byte, b'"' | b'\\' | b'\n'))?;
     (rest[stop] == b'"').then_some(at + stop)
-}
-
-/// The end of the decimal number at `at`.
-#[inline]
-fn number(bytes: &[u8], at: usize) -> Option<usize> {
-    let start = at + usize::from(bytes.get(at) == Some(&b'-'));
-    if !is(bytes, start, NUMBER) {
-        return None;
-    }
-    let mut end = run(bytes, start + 1, NUMBER);
-    if bytes.get(end) == Some(&b'.') {
-        end = run(bytes, end + 1, NUMBER);
-    }
-    if matches!(bytes.get(end), Some(b'e' | b'E')) {
-        let digits = end + 1 + usize::from(matches!(bytes.get(end + 1), Some(b'+' | b'-')));
-        if !is(bytes, digits, NUMBER) {
-            return None;
-        }
-        end = run(bytes, digits + 1, NUMBER);
-    }
-    Some(end)
 }
 
 /// The line break after the comment at `at`: `# HELP name …`, `# UNIT name …` or `# TYPE name …` of a type that both formats

@@ -22,16 +22,7 @@ impl<'a> Labels<'a> {
 
     /// The labels in their order, without a quoted metric name.
     pub fn iter(&self) -> impl Iterator<Item = Label<'a>> + use<'a> {
-        let (text, mut at) = (self.0, 0);
-        std::iter::from_fn(move || {
-            loop {
-                let (label, after) = next(text, at)?;
-                at = after;
-                if label.is_some() {
-                    return label;
-                }
-            }
-        })
+        self.items().filter_map(|(name, value)| Some(Label { name, value: value? }))
     }
 
     pub fn get(&self, name: &str) -> Option<Cow<'a, str>> {
@@ -40,25 +31,24 @@ impl<'a> Labels<'a> {
 
     /// The metric name, if it is quoted among the labels.
     pub(super) fn quoted_name(&self) -> Option<Cow<'a, str>> {
+        self.items().find_map(|(name, value)| value.is_none().then_some(name))
+    }
+
+    fn items(&self) -> impl Iterator<Item = Item<'a>> + use<'a> {
         let (text, mut at) = (self.0, 0);
-        let bytes = text.as_bytes();
-        loop {
-            at = skip(bytes, at);
-            if at >= bytes.len() {
-                return None;
-            }
-            if let Some(end) = scan::quoted(bytes, at)
-                && bytes.get(scan::blanks(bytes, end)) != Some(&b'=')
-            {
-                return Some(unescape(&text[at + 1..end - 1]));
-            }
-            at = next(text, at)?.1;
-        }
+        std::iter::from_fn(move || {
+            let (item, after) = next(text, at)?;
+            at = after;
+            Some(item)
+        })
     }
 }
 
-/// The label at `at`, or `None` for a quoted metric name, and the position after it.
-fn next(text: &str, at: usize) -> Option<(Option<Label<'_>>, usize)> {
+/// The name and the value of a label, or a quoted metric name without a value.
+type Item<'a> = (Cow<'a, str>, Option<Cow<'a, str>>);
+
+/// The item at `at`, and the position after it.
+fn next(text: &str, at: usize) -> Option<(Item<'_>, usize)> {
     let bytes = text.as_bytes();
     let at = skip(bytes, at);
     let (name, end) = if let Some(end) = scan::quoted(bytes, at) {
@@ -69,11 +59,11 @@ fn next(text: &str, at: usize) -> Option<(Option<Label<'_>>, usize)> {
     };
     let equal = scan::blanks(bytes, end);
     if bytes.get(equal) != Some(&b'=') {
-        return Some((None, end));
+        return Some(((name, None), end));
     }
     let from = scan::blanks(bytes, equal + 1);
     let to = scan::quoted(bytes, from)?;
-    Some((Some(Label { name, value: unescape(&text[from + 1..to - 1]) }), to))
+    Some(((name, Some(unescape(&text[from + 1..to - 1]))), to))
 }
 
 fn skip(bytes: &[u8], mut at: usize) -> usize {

@@ -85,21 +85,32 @@ pub(super) fn word(bytes: &[u8], mut at: usize) -> usize {
     at
 }
 
+/// The end of the decimal number at `at`, if there is one.
+#[inline]
+pub(super) fn decimal(bytes: &[u8], at: usize) -> Option<usize> {
+    let start = at + usize::from(bytes.get(at) == Some(&b'-'));
+    if !is(bytes, start, NUMBER) {
+        return None;
+    }
+    let mut end = run(bytes, start + 1, NUMBER);
+    if bytes.get(end) == Some(&b'.') {
+        end = run(bytes, end + 1, NUMBER);
+    }
+    if matches!(bytes.get(end), Some(b'e' | b'E')) {
+        let digits = end + 1 + usize::from(matches!(bytes.get(end + 1), Some(b'+' | b'-')));
+        if !is(bytes, digits, NUMBER) {
+            return None;
+        }
+        end = run(bytes, digits + 1, NUMBER);
+    }
+    Some(end)
+}
+
 /// Whether a word is a number. Plain digits are recognised quickly; the rest is left to the number parser, which accepts
 /// what Go accepts: `NaN`, `+Inf`, `infinity`, exponents, but no hexadecimal digits.
 #[inline]
 pub(super) fn is_number(word: &str) -> bool {
-    let bytes = word.as_bytes();
-    let mut at = usize::from(matches!(bytes.first(), Some(b'-' | b'+')));
-    let whole = run(bytes, at, NUMBER);
-    let mut digits = whole - at;
-    at = whole;
-    if bytes.get(at) == Some(&b'.') {
-        let rest = run(bytes, at + 1, NUMBER);
-        digits += rest - at - 1;
-        at = rest;
-    }
-    (digits > 0 && at == bytes.len()) || number(word).is_some()
+    decimal(word.as_bytes(), 0) == Some(word.len()) || number(word).is_some()
 }
 
 pub(super) fn number(word: &str) -> Option<f64> {
