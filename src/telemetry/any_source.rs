@@ -171,16 +171,7 @@ impl AnySource {
                 decimals: *decimals,
             }),
             SourceKind::Scrape { port, path, reads, picks } => {
-                let signals = source.kind.signals();
-                Self::Scrape(Box::new(Scrape::new(
-                    client.polling_every(Duration::from_millis(source.every)),
-                    url(port, path),
-                    chain,
-                    timeout,
-                    *reads,
-                    picks,
-                    signals,
-                )))
+                Self::Scrape(Box::new(Scrape::new(client, url(port, path), chain, source, *reads, picks)))
             }
             SourceKind::HttpJson { port, .. } | SourceKind::Api { port, .. } => {
                 Self::Requests(Box::new(Requests::new(at(port, "").with_stale_after(stale_after), chain, source)))

@@ -82,6 +82,15 @@ struct Lamports {
     value: u64,
 }
 
+impl OnChainQuery {
+    const fn signals(&self) -> &'static [Signal] {
+        match self {
+            Self::Feed { .. } => FEED,
+            Self::Wallet { .. } => WALLET,
+        }
+    }
+}
+
 impl OnChain {
     pub fn new(
         client: &Client,
@@ -187,18 +196,11 @@ impl OnChain {
 
 impl Source for OnChain {
     fn signals(&self) -> &[Signal] {
-        match self.query {
-            OnChainQuery::Feed { .. } => FEED,
-            OnChainQuery::Wallet { .. } => WALLET,
-        }
+        self.query.signals()
     }
 
     async fn poll(&mut self, clock: &dyn Clock, _asks: &[u64]) -> Poll {
-        let signals = match self.query {
-            OnChainQuery::Feed { .. } => FEED,
-            OnChainQuery::Wallet { .. } => WALLET,
-        };
-        let mut report = Report::begin(signals, clock);
+        let mut report = Report::begin(self.query.signals(), clock);
         let answer = self.ask(clock.wall()).await.map(|answer| answer.values);
         match self.keep_fresh_feed(answer, clock.mono()) {
             Ok(values) => {

@@ -11,7 +11,7 @@ use std::{
 };
 
 use mainstay_core::{
-    policy::Pick,
+    policy::{self, Pick},
     signal::{Mono, Poll, Signal, Unknown, Wall, text::excerpt},
 };
 use mainstay_net::{Client, Clock, Deadline, Piece};
@@ -93,17 +93,16 @@ fn shared(reads: Option<Exporter>, picks: &[Pick], chain: Expected) -> Arc<Extra
 
 impl Scrape {
     pub fn new(
-        client: Client,
+        client: &Client,
         url: Result<String, Unknown>,
         chain: Expected,
-        timeout: Duration,
+        source: &policy::Source,
         reads: Option<Exporter>,
         picks: &[Pick],
-        signals: Vec<Signal>,
     ) -> Self {
-        let extract = shared(reads, picks, chain);
-        let kept = Kept::default();
-        Self { client, url, timeout, signals: signals.into(), reads, extract, kept }
+        let client = client.polling_every(Duration::from_millis(source.every));
+        let (timeout, signals) = (Duration::from_millis(source.timeout), source.kind.signals().into());
+        Self { client, url, timeout, signals, reads, extract: shared(reads, picks, chain), kept: Kept::default() }
     }
 }
 
