@@ -2,23 +2,19 @@
 
 use std::{collections::BTreeSet, process::ExitCode};
 
-use k8s_openapi::{
-    api::authentication::v1::SelfSubjectReview,
-    apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference},
-};
+use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::{
-    Api, Client, ResourceExt,
+    Api, Client, Resource as _, ResourceExt,
     api::{ListParams, PostParams},
 };
 use mainstay_core::encoding::to_lower_hex;
 use mainstay_resources::{
-    ApprovedRemediation, GROUP, NodeHealthPolicy, NodeRemediation, Phase, RemediationApproval,
-    RemediationApprovalSpec, VERSION,
+    ApprovedRemediation, NodeHealthPolicy, NodeRemediation, Phase, RemediationApproval, RemediationApprovalSpec,
 };
 use sha2::{Digest, Sha256};
 
 use super::{
-    api_server,
+    failure::explain_denial,
     object_name::parse_name,
     output::{self, Output},
     remediation::{self, Deed, describe},
@@ -51,24 +47,6 @@ pub struct Args {
     output: Output,
 }
 
-/// Why no approval was created.
-#[derive(Debug, thiserror::Error)]
-pub enum ApproveError {
-    #[error("the request to the cluster failed: {}", api_server::reason(.0))]
-    Api(#[from] kube::Error),
-    /// The API server denied it.
-    #[error("{0}")]
-    Refused(String),
-    #[error("{0} does not wait for approval: it is {1}")]
-    NotAsked(String, String),
-    #[error("{0} requested it: another user must approve it")]
-    OwnRequest(String),
-    #[error(
-        "the cluster does not return your user name: it has no SelfSubjectReview, or your credentials have no name"
-    )]
-    Unidentified,
-}
-
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let name = parse_name::<NodeRemediation>(&args.name)?;
     block_on(async {
@@ -89,8 +67,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     })?
 }
 
-async fn approve(client: &Client, object: &NodeRemediation, args: &Args) -> Result<String, ApproveError> {
-    let me = who_am_i(client).await?.ok_or(ApproveError::Unidentified)?;
+async fn approve(client: &Client, object: &NodeRemediation, args: &Args) -> Result<String, CliError> {
+    let me = who_am_i(client).await?;
     let word = word(object, &me, args.reject, &args.comment)?;
     let approvals: Api<RemediationApproval> =
         Api::namespaced(client.clone(), &object.namespace().unwrap_or_default());
@@ -98,10 +76,7 @@ async fn approve(client: &Client, object: &NodeRemediation, args: &Args) -> Resu
         Ok(_) if args.reject => "rejected",
         Ok(_) => "approved",
         Err(kube::Error::Api(status)) if status.is_already_exists() => "already recorded",
-        Err(kube::Error::Api(status)) if status.is_forbidden() => {
-            return Err(ApproveError::Refused(status.message));
-        }
-        Err(error) => return Err(error.into()),
+        Err(error) => return Err(explain_denial(error)),
     };
     let until =
         if args.reject { "" } else { "; valid for 15 minutes, or until the policy or the firing rules change" };
@@ -121,10 +96,11 @@ async fn count_missing(client: &Client, object: &NodeRemediation) -> Option<usiz
 }
 
 /// The caller's user name in the cluster.
-pub(super) async fn who_am_i(client: &Client) -> Result<Option<String>, kube::Error> {
+pub(super) async fn who_am_i(client: &Client) -> Result<String, CliError> {
     let reviews = Api::<SelfSubjectReview>::all(client.clone());
     let review = reviews.create(&PostParams::default(), &SelfSubjectReview::default()).await?;
-    Ok(review.status.and_then(|status| status.user_info?.username))
+    let unknown = "the cluster does not return your user name: it has no SelfSubjectReview, or your credentials have no name";
+    Ok(review.status.and_then(|status| status.user_info?.username).ok_or(unknown)?)
 }
 
 /// The approval of a remediation by one user. Its name is made of both, so that a user counts once; it is deleted with the
@@ -134,38 +110,24 @@ fn word(
     approver: &str,
     reject: bool,
     comment: &str,
-) -> Result<RemediationApproval, ApproveError> {
-    let (spec, meta) = (&object.spec, &object.metadata);
-    let name = meta.name.clone().unwrap_or_default();
-    let status = object.status.clone().unwrap_or_default();
+) -> Result<RemediationApproval, String> {
+    let (name, status) = (object.name_any(), object.status.clone().unwrap_or_default());
     if status.phase != Phase::AwaitingApproval {
-        return Err(ApproveError::NotAsked(name, format!("{:?} {}", status.phase, status.reason)));
+        return Err(format!("{name} does not wait for approval: it is {:?} {}", status.phase, status.reason));
     }
-    if spec.requested_by == approver && !reject {
-        return Err(ApproveError::OwnRequest(approver.to_owned()));
+    if object.spec.requested_by == approver && !reject {
+        return Err(format!("{approver} requested it: another user must approve it"));
     }
-    let uid = meta.uid.clone().unwrap_or_default();
-    let who = to_lower_hex(&Sha256::digest(approver));
-    Ok(RemediationApproval {
-        metadata: ObjectMeta {
-            name: Some(format!("{name}.{}{}", if reject { "no-" } else { "" }, &who[..10])),
-            owner_references: Some(vec![OwnerReference {
-                api_version: format!("{GROUP}/{VERSION}"),
-                kind: "NodeRemediation".into(),
-                name: name.clone(),
-                uid: uid.clone(),
-                controller: None,
-                block_owner_deletion: None,
-            }]),
-            ..ObjectMeta::default()
-        },
-        spec: RemediationApprovalSpec {
-            remediation: ApprovedRemediation { name, uid },
-            approver: approver.to_owned(),
-            reject,
-            comment: comment.to_owned(),
-        },
-    })
+    let spec = RemediationApprovalSpec {
+        remediation: ApprovedRemediation { name: name.clone(), uid: object.uid().unwrap_or_default() },
+        approver: approver.to_owned(),
+        reject,
+        comment: comment.to_owned(),
+    };
+    let (verdict, who) = (if reject { "no-" } else { "" }, to_lower_hex(&Sha256::digest(approver)));
+    let mut approval = RemediationApproval::new(&format!("{name}.{verdict}{}", &who[..10]), spec);
+    approval.owner_references_mut().extend(object.owner_ref(&()));
+    Ok(approval)
 }
 
 #[cfg(test)]
@@ -205,9 +167,9 @@ mod tests {
     #[test]
     fn approval_of_an_own_or_finished_request_is_refused() {
         let own = word(&waiting("AwaitingApproval"), "carol", false, "").unwrap_err();
-        assert!(own.to_string().contains("another user"), "{own}");
+        assert!(own.contains("another user"), "{own}");
         let late = word(&waiting("Withdrawn"), "ann", false, "").unwrap_err();
-        assert_eq!(late.to_string(), "gaia-1-x does not wait for approval: it is Withdrawn Approval");
+        assert_eq!(late, "gaia-1-x does not wait for approval: it is Withdrawn Approval");
     }
 
     #[test]

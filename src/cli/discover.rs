@@ -17,6 +17,7 @@ use serde_json::json;
 
 use super::{
     api_server,
+    failure::reading,
     output::{self, Output},
     progress::Progress,
     terminal::{CliError, block_on, print, print_to_stderr, warn},
@@ -149,7 +150,7 @@ fn discover_in_files(args: &Args, options: &Options, paths: &[String]) -> Result
 
 async fn discover_in_cluster(args: &Args, options: &Options) -> Result<Proposal, CliError> {
     let progress = Progress::show("reading the workloads".into());
-    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
+    let failed = &reading("the cluster");
     let cluster = api_server::connect(None).await.map_err(failed)?;
     // Without them, a proxy would open nodes that they close.
     let required: &[_] = if args.proxy { &["NetworkPolicy"] } else { &[] };

@@ -16,15 +16,14 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
 use super::{
-    api_server,
     colour::{Page, Tone},
+    failure::reading,
     files::Filenames,
-    namespaces::scope_api,
+    namespaces::{connect_in, scope_api},
     object_name::{ObjectName, parse_name},
     output::{self, Output},
     terminal::{CliError, block_on, in_lines},
 };
-use live::LiveError;
 
 /// Arguments of `mainstay explain`.
 #[derive(Debug, clap::Args)]
@@ -95,10 +94,9 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
         return Err(format!("a {} cannot be explained: {advice}", object.kind).into());
     };
     let target = args.target.clone().map(|pod| parse_name::<Pod>(&[pod])).transpose()?;
-    let cluster =
-        api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
-    let namespace = args.namespace.as_deref().unwrap_or(&cluster.namespace);
-    let (client, namespace) = (&cluster.client, (!args.all_namespaces).then_some(namespace));
+    let connected = connect_in(args.namespace.as_deref()).await;
+    let (client, namespace) = &connected.map_err(reading("the configuration of the cluster"))?;
+    let namespace = (!args.all_namespaces).then_some(namespace.as_str());
     let (mut explanations, style) =
         (Vec::new(), live::Style { now: jiff::Timestamp::now(), is_verbose: args.verbose });
     if is_pod {
@@ -125,7 +123,7 @@ async fn explain_in_cluster(args: &Args, object: ObjectName) -> Result<Vec<Expla
 }
 
 /// At least one: those of this name, or all; in one namespace, or in all.
-async fn find_objects<K>(client: &Client, namespace: Option<&str>, name: Option<&str>) -> Result<Vec<K>, LiveError>
+async fn find_objects<K>(client: &Client, namespace: Option<&str>, name: Option<&str>) -> Result<Vec<K>, String>
 where
     K: Resource<Scope = NamespaceResourceScope, DynamicType = ()> + Clone + Debug + Serialize + DeserializeOwned,
 {
@@ -137,13 +135,11 @@ where
         let field_selector = name.map(|name| format!("metadata.name={name}"));
         api.list(&ListParams { field_selector, ..ListParams::default() }).await.map(|list| list.items)
     };
-    let found = found.map_err(LiveError::reading(&format!("the {kind}")))?;
+    let found = found.map_err(reading(&format!("the {kind}")))?;
     if found.is_empty() {
-        return Err(LiveError::NotFound {
-            what: name.map_or_else(|| kind.to_string(), |name| format!("{kind} {name}")),
-            place: namespace.map_or_else(|| "any namespace".into(), |name| format!("namespace {name}")),
-            plural: K::plural(&()).into_owned(),
-        });
+        let what = name.map_or_else(|| kind.to_string(), |name| format!("{kind} {name}"));
+        let place = namespace.map_or_else(|| "any namespace".into(), |name| format!("namespace {name}"));
+        return Err(format!("no {what} in {place}: kubectl get {} -A lists them", K::plural(&())));
     }
     Ok(found.into_iter().map(in_lines).collect())
 }

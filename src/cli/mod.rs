@@ -16,6 +16,7 @@ mod discover;
 mod drill;
 mod empty_services;
 mod explain;
+mod failure;
 mod family;
 mod files;
 pub mod help;
@@ -60,6 +61,7 @@ use std::process::ExitCode;
 
 use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 
+pub use failure::describe_failure;
 use terminal::CliError;
 
 /// Self-healing for blockchain nodes on Kubernetes.
@@ -169,7 +171,7 @@ pub fn main() -> ExitCode {
         if terminal::is_closed(&*error) {
             return ExitCode::SUCCESS;
         }
-        terminal::warn(&error.to_string());
+        terminal::warn(&describe_failure(&*error));
         ExitCode::from(2)
     })
 }

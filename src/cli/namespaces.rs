@@ -1,7 +1,10 @@
-//! `--namespace` and `--all-namespaces` of the commands that look at the whole cluster by default.
+//! `--namespace` and `--all-namespaces`: where a command looks.
 
 use kube::{Api, Client, Resource, core::NamespaceResourceScope};
 
+use super::api_server;
+
+// For the commands that look at the whole cluster by default.
 #[derive(Debug, clap::Args)]
 pub struct NamespaceFilter {
     /// Only this namespace, for which the permission to list suffices
@@ -17,6 +20,12 @@ impl NamespaceFilter {
     pub fn namespace(&self) -> Option<&str> {
         self.namespace.as_deref().filter(|_| !self.all_namespaces)
     }
+}
+
+/// Connects for a command that works in one namespace: the one that the user has named, or else that of the context.
+pub async fn connect_in(namespace: Option<&str>) -> kube::Result<(Client, String)> {
+    let cluster = api_server::connect(None).await?;
+    Ok((cluster.client, namespace.map_or(cluster.namespace, str::to_owned)))
 }
 
 /// The objects of one namespace, or of all.

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, env, path::PathBuf, process::ExitCode};
 
 use jiff::Timestamp;
 use mainstay_operator::{
-    config::{Config, ConfigError, NamedSink},
+    config::{Config, NamedSink},
     notify::{self, Notice, Severity},
 };
 
@@ -31,21 +31,17 @@ struct TestArgs {
     config: Option<PathBuf>,
 }
 
-#[derive(Debug, thiserror::Error)]
-enum NotifyError {
-    #[error(transparent)]
-    Config(#[from] ConfigError),
-    #[error("`{0}` is not a sink: write one of [{1}], or name another file with --config")]
-    Unknown(String, String),
-}
-
 /// Exit code 0: delivered; 1: not delivered.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let What::Test(args) = &args.what;
-    let config = Config::load(args.config.as_deref()).map_err(NotifyError::from)?;
+    let config = Config::load(args.config.as_deref())?;
     let Some(sink) = config.sinks.get(&args.sink).cloned() else {
         let names = config.sinks.keys().cloned().collect::<Vec<_>>().join(", ");
-        return Err(NotifyError::Unknown(args.sink.clone(), names).into());
+        return Err(format!(
+            "`{}` is not a sink: write one of [{names}], or name another file with --config",
+            args.sink
+        )
+        .into());
     };
     match block_on(test(&args.sink, &sink, &config))? {
         Ok(()) => {

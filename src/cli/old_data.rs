@@ -13,7 +13,7 @@ use mainstay_resources::{Confirmation, OldData, PREPARE_CONTAINER, RESYNC_ORDERS
 use tokio::time::{sleep, timeout};
 
 use super::{
-    api_server::{self, Cluster},
+    namespaces::connect_in,
     object_name::parse_name,
     output::{self, Output},
     progress::Progress,
@@ -65,9 +65,8 @@ fn parse_id(text: &str) -> Result<String, &'static str> {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     block_on(async {
         let name = parse_name::<Pod>(&args.pod)?;
-        let Cluster { client, namespace, .. } = api_server::connect(None).await.map_err(explain)?;
-        let namespace = args.namespace.clone().unwrap_or(namespace);
-        let pod = to_view(&Api::<Pod>::namespaced(client.clone(), &namespace).get(&name).await.map_err(explain)?)?;
+        let (client, namespace) = connect_in(args.namespace.as_deref()).await?;
+        let pod = to_view(&Api::<Pod>::namespaced(client.clone(), &namespace).get(&name).await?)?;
         if !pod.details.prepares {
             return Err(format!("pod {name} has no init container {PREPARE_CONTAINER}").into());
         }
@@ -88,10 +87,6 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         Ok(ExitCode::SUCCESS)
     })?
-}
-
-fn explain(error: impl Into<kube::Error>) -> String {
-    format!("the request to the cluster failed: {}", api_server::reason(&error.into()))
 }
 
 fn written(outcome: Outcome) -> Result<(), String> {

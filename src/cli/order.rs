@@ -8,7 +8,7 @@ use mainstay_resources::{
     AdoptOrder, FailoverGroup, InitOrder, OrderOutcome, ReleaseOrder, SigningIdentity, SigningOrder,
     SigningOrderSpec, SwitchOrder,
 };
-use mainstay_signer::adoption_floor::{Evidence, FloorError, Heights, heights};
+use mainstay_signer::adoption_floor::{Evidence, Heights, heights};
 use mainstay_signing::{
     Activation, Epoch, Record,
     orders::{Kind, Order, Reply, fate, stands},
@@ -17,7 +17,8 @@ use mainstay_signing::{
 use super::{
     api_server::{self, Cluster},
     approve::who_am_i,
-    object_name::{NameError, parse_name},
+    failure::explain_denial,
+    object_name::parse_name,
     terminal::{CliError, block_on, print},
     wait::{self, End, Limits, Stage, Waiting},
 };
@@ -124,30 +125,6 @@ pub struct ReleaseArgs {
     assertion: String,
 }
 
-/// Why an order was not created or not executed.
-#[derive(Debug, thiserror::Error)]
-pub enum OrderError {
-    #[error("the request to the cluster failed: {}", api_server::reason(.0))]
-    Api(#[from] kube::Error),
-    /// The API server denied it, or the order does not match the record.
-    #[error("{0}")]
-    Refused(String),
-    #[error(
-        "the cluster does not return your user name: it has no SelfSubjectReview, or your credentials have no name"
-    )]
-    Unidentified,
-    #[error(transparent)]
-    Floor(#[from] FloorError),
-    #[error(transparent)]
-    Name(#[from] NameError),
-    /// There is a record, and the user did not name its term.
-    #[error(
-        "this identity has a record: {stands}. Name the signing term that you looked at, so that an outdated order is \
-         refused: --term {epoch}, or the highest term that any signer, log or operator knows of, if that is higher"
-    )]
-    Epoch { stands: String, epoch: i64 },
-}
-
 /// One of the four commands, with its arguments.
 pub enum OrderCommand<'a> {
     Init(&'a InitArgs),
@@ -179,10 +156,10 @@ pub fn release(args: &ReleaseArgs) -> Result<ExitCode, CliError> {
 fn run(what: &OrderCommand<'_>) -> Result<ExitCode, CliError> {
     // A closed stdout is no error: the order was created.
     let say = |text: &str| drop(print(text));
-    Ok(block_on(async {
+    block_on(async {
         let Cluster { client, namespace, .. } = api_server::connect(None).await?;
         submit(client, namespace, what, say).await
-    })??)
+    })?
 }
 
 /// Creates the order, and waits for its outcome. `namespace` is that of the context; `say` takes the output.
@@ -191,7 +168,7 @@ pub async fn submit(
     namespace: String,
     what: &OrderCommand<'_>,
     mut say: impl FnMut(&str),
-) -> Result<ExitCode, OrderError> {
+) -> Result<ExitCode, CliError> {
     let (OrderCommand::Init(InitArgs { whose, .. })
     | OrderCommand::Adopt(AdoptArgs { whose, .. })
     | OrderCommand::Failover(FailoverArgs { whose, .. })
@@ -200,21 +177,18 @@ pub async fn submit(
     let group = parse_name::<FailoverGroup>(&whose.group)?;
     let groups: Api<FailoverGroup> = Api::namespaced(client.clone(), &namespace);
     let found = groups.get(&group).await?;
-    let object = read_identity(&client, &found).await?.ok_or_else(|| OrderError::Refused(format!("this site cannot read the signing record at the arbiter: see `kubectl describe fog {group} -n {namespace}`, or give the order at another site")))?;
+    let object = read_identity(&client, &found).await?.ok_or_else(|| format!("this site cannot read the signing record at the arbiter: see `kubectl describe fog {group} -n {namespace}`, or give the order at another site"))?;
     let identity = found.spec.identity;
-    let by = who_am_i(&client).await?.ok_or(OrderError::Unidentified)?;
+    let by = who_am_i(&client).await?;
     let spec = spec(what, &object, identity, by)?;
     say(&format!("{}\n", describe(&spec)));
     let orders: Api<SigningOrder> = Api::namespaced(client, &namespace);
     let mut order = SigningOrder::new("", spec);
     order.metadata = ObjectMeta { generate_name: Some(format!("{group}-")), ..ObjectMeta::default() };
-    let order = match orders.create(&PostParams::default(), &order).await {
-        Ok(order) => order,
-        Err(kube::Error::Api(status)) if status.is_forbidden() || status.code == 422 => {
-            return Err(OrderError::Refused(status.message));
-        }
-        Err(error) => return Err(error.into()),
-    };
+    let order = orders.create(&PostParams::default(), &order).await.map_err(|error| match error {
+        kube::Error::Api(status) if status.code == 422 => status.message.into(),
+        error => explain_denial(error),
+    })?;
     let name = order.metadata.name.unwrap_or_default();
     say(&format!("ordered: {name}\n"));
     if whose.waiting.is_declined() {
@@ -261,7 +235,7 @@ fn spec(
     object: &SigningIdentity,
     identity: String,
     by: String,
-) -> Result<SigningOrderSpec, OrderError> {
+) -> Result<SigningOrderSpec, CliError> {
     let status = object.status.as_ref();
     let epoch = status.map_or(0, |status| status.epoch);
     let record = status.and_then(|status| Record::try_from(status).ok());
@@ -279,7 +253,11 @@ fn spec(
         OrderCommand::Adopt(args) => {
             if status.is_some() && args.epoch.is_none() {
                 let stands = record.as_ref().map_or_else(|| "it cannot be read".into(), stands);
-                return Err(OrderError::Epoch { stands, epoch });
+                let why = format!(
+                    "this identity has a record: {stands}. Name the signing term that you looked at, so that an outdated order is \
+                     refused: --term {epoch}, or the highest term that any signer, log or operator knows of, if that is higher"
+                );
+                return Err(why.into());
             }
             spec.epoch = args.epoch.unwrap_or(epoch);
             let evidence = Evidence {
@@ -312,19 +290,19 @@ fn spec(
     Ok(spec)
 }
 
-fn check_pod_names(pods: &[String]) -> Result<Vec<String>, OrderError> {
+fn check_pod_names(pods: &[String]) -> Result<Vec<String>, String> {
     match pods.iter().find(|pod| pod.split('/').filter(|part| !part.is_empty()).count() != 2) {
-        Some(wrong) => Err(OrderError::Refused(format!("--ignore-pod {wrong}: write NAMESPACE/POD"))),
+        Some(wrong) => Err(format!("--ignore-pod {wrong}: write NAMESPACE/POD")),
         None => Ok(pods.to_vec()),
     }
 }
 
 /// A confirmation about one pod is not valid for another, which may have become the signer meanwhile.
-fn is_waited_for(record: Option<&Record>, epoch: i64, uid: &str) -> Result<(), OrderError> {
+fn is_waited_for(record: Option<&Record>, epoch: i64, uid: &str) -> Result<(), String> {
     let epoch = Epoch(u64::try_from(epoch).unwrap_or(0));
     let order = Order { wish: Kind::Release(uid.into()), epoch, activation: Activation(0), accepted: false };
     match fate(record, &order) {
-        Reply::Refused(why) => Err(OrderError::Refused(why)),
+        Reply::Refused(why) => Err(why),
         Reply::Begin(_) | Reply::Take(_) | Reply::Wait | Reply::Done(_) => Ok(()),
     }
 }

@@ -71,18 +71,6 @@ pub struct Args {
     output: Output,
 }
 
-/// Why nothing could be probed.
-#[derive(Debug, thiserror::Error)]
-pub enum ProbeError {
-    /// An unknown family, role or exporter.
-    #[error("{0}")]
-    What(String),
-    #[error("\"{0}\" is not an address: write http:// or https:// and a host, such as http://10.0.0.7:26657")]
-    Address(String),
-    #[error(transparent)]
-    Client(#[from] mainstay_net::BuildError),
-}
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Subject {
     family: Family,
@@ -102,7 +90,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         None => vec![subject(args)?],
     };
     // It runs as the caller, so it may connect wherever the caller may.
-    let client = Client::new(Reach::Anywhere, &[]).map_err(ProbeError::from)?;
+    let client = Client::new(Reach::Anywhere, &[])?;
     let authorization = args.authorization_file.clone().map(|file| (http::header::AUTHORIZATION, file));
     let files: Vec<_> = authorization.into_iter().chain(args.header_file.clone()).collect();
     let credentials = subjects.iter().filter(|_| !files.is_empty()).map(|subject| {
@@ -131,7 +119,7 @@ async fn watch(args: &Args, subjects: &[Subject], client: &Client) -> Result<Exi
     let probe = |subject| Some((subject, source(subject, client)?, LatestValues::default()));
     let mut probes: Vec<_> = subjects.iter().filter_map(probe).collect();
     if probes.is_empty() {
-        return Err(ProbeError::What("no source has a port to query: add one to spec.telemetry".into()).into());
+        return Err("no source has a port to query: add one to spec.telemetry".into());
     }
     loop {
         let (mut answered, mut texts) = (true, Vec::new());
@@ -183,9 +171,7 @@ fn specified(args: &Args, file: &str) -> Result<Vec<Subject>, CliError> {
             Some(_) if !is_a_host_alone(&bracketed(&args.address)) => given.clone(),
             Some(PortName::Number(number)) => format!("{given}:{number}"),
             Some(PortName::Name(name)) => {
-                return Err(
-                    ProbeError::What(format!("the port {name} is a name: add its number to the address")).into()
-                );
+                return Err(format!("the port {name} is a name: add its number to the address").into());
             }
         };
         if let SourceKind::CometBft { rest: port, .. } = &mut source.kind {
@@ -204,7 +190,7 @@ fn specified(args: &Args, file: &str) -> Result<Vec<Subject>, CliError> {
     Ok(subjects)
 }
 
-fn subject(args: &Args) -> Result<Subject, ProbeError> {
+fn subject(args: &Args) -> Result<Subject, String> {
     let what = args.what.as_deref().unwrap_or_default();
     let (of, role) = what.split_once('/').unwrap_or((what, ""));
     let mut base = address(&args.address)?;
@@ -217,21 +203,19 @@ fn subject(args: &Args) -> Result<Subject, ProbeError> {
     } else if plain(of) == "metrics" {
         let reads = named(role, &EXPORTERS).ok_or_else(|| {
             let known: Vec<_> = EXPORTERS.iter().map(|(name, _)| *name).collect();
-            ProbeError::What(format!("unknown exporter: write metrics/ and one of {}", known.join(", ")))
+            format!("unknown exporter: write metrics/ and one of {}", known.join(", "))
         })?;
         (Family::Other, page(&mut base, Some(reads)))
     } else {
-        let family = family(of)
-            .map_err(|why| ProbeError::What(format!("{of}: {why}, or metrics, or a client such as bitcoin")))?;
+        let family = family(of).map_err(|why| format!("{of}: {why}, or metrics, or a client such as bitcoin"))?;
         let role = if role.is_empty() { Some(Role::FullNode) } else { named(role, &ROLES) };
         let role = role.ok_or_else(|| {
             let known: Vec<_> = ROLES.iter().map(|(name, _)| *name).collect();
-            ProbeError::What(format!("unknown role: write one of {}", known.join(", ")))
+            format!("unknown role: write one of {}", known.join(", "))
         })?;
         let preset = preset(family, role).sources.into_iter().next();
-        let source = preset.ok_or_else(|| {
-            ProbeError::What(format!("{what} cannot be probed: its preset names no source; use --spec FILE"))
-        })?;
+        let source = preset
+            .ok_or_else(|| format!("{what} cannot be probed: its preset names no source; use --spec FILE"))?;
         (family, source)
     };
     // A host without a port means the default port of the software.
@@ -292,8 +276,12 @@ fn is_a_host_alone(address: &str) -> bool {
 }
 
 /// A base address without a final slash. Without a scheme it is plain HTTP.
-fn address(text: &str) -> Result<String, ProbeError> {
-    let refuse = || ProbeError::Address(text.to_owned());
+fn address(text: &str) -> Result<String, String> {
+    let refuse = || {
+        format!(
+            "\"{text}\" is not an address: write http:// or https:// and a host, such as http://10.0.0.7:26657"
+        )
+    };
     let text = &bracketed(text);
     let text = if text.contains("://") { text.to_owned() } else { format!("http://{text}") };
     let url: Url = text.parse().map_err(|_| refuse())?;

@@ -9,13 +9,14 @@ use mainstay_discovery::protect::{Choices, Keys, Sites, Software, Statement, Val
 use serde_json::{Value, json};
 
 use super::{
-    api_server,
     discover::{
         connections::Connections,
         manifests,
         objects::{self, OWN},
         parse_namespace,
     },
+    failure::{has_code, reading},
+    namespaces::connect_in,
     output::{self, Output},
     terminal::{self, CliError, block_on, print, print_to_stderr, warn},
 };
@@ -163,16 +164,16 @@ async fn read_objects(args: &Args) -> Result<(Vec<Value>, String, Option<Client>
         let namespace = parse_namespace(namespace).map_err(|why| format!("metadata.namespace: {why}"))?;
         return Ok((all, namespace, None));
     }
-    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
-    let cluster = api_server::connect(None).await.map_err(failed)?;
-    let (namespace, mut all) = (args.namespace.clone().unwrap_or(cluster.namespace), Vec::new());
+    let failed = &reading("the cluster");
+    let (client, namespace) = connect_in(args.namespace.as_deref()).await.map_err(failed)?;
+    let mut all = Vec::new();
     for kind in KINDS {
-        match objects::list(&cluster.client, kind, std::slice::from_ref(&namespace)).await {
-            Err(error) if objects::has_code(&error, 404) => {}
+        match objects::list(&client, kind, std::slice::from_ref(&namespace)).await {
+            Err(error) if has_code(&error, 404) => {}
             listed => all.extend(listed.map_err(failed)?),
         }
     }
-    Ok((all, namespace, Some(cluster.client)))
+    Ok((all, namespace, Some(client)))
 }
 
 async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client>) -> Result<Keys, CliError> {
@@ -181,9 +182,7 @@ async fn find_keys(args: &Args, validator: &Validator<'_>, client: Option<Client
         return Ok(keys.map_err(|why| format!("--public-keys {file}: {why}"))?);
     }
     if validator.software == Software::Lodestar {
-        return Err("name all its keys with --public-keys FILE: `jq -r .pubkey keystore*.json` prints them"
-            .to_owned()
-            .into());
+        return Err("name all its keys with --public-keys FILE: `jq -r .pubkey keystore*.json` prints them".into());
     }
     let connections = Connections::new(client.filter(|_| !args.direct));
     let keys = validator.ask_for_key(&connections).await;

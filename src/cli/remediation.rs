@@ -11,8 +11,9 @@ use mainstay_core::{
 use mainstay_resources::{NodeRemediation, Phase};
 
 use super::{
-    api_server::{self, ClusterChoice},
+    api_server::ClusterChoice,
     colour::{Page, Tone},
+    namespaces::connect_in,
     output::Output,
     program,
     terminal::{CliError, in_lines},
@@ -24,20 +25,13 @@ const TO_END: Duration = Duration::from_mins(15);
 /// The operator looks for approvals every five seconds.
 const TO_BEGIN: Duration = Duration::from_secs(15);
 
-#[derive(Debug, thiserror::Error)]
-pub enum ReadError {
-    #[error("the request to the cluster failed: {}", api_server::reason(.0))]
-    Api(#[from] kube::Error),
-    #[error("there is no remediation {0} in namespace {1}: `kubectl get nrem -A` lists them")]
-    Absent(String, String),
-}
-
 /// Connects, and reads it. The namespace defaults to that of the context.
-pub async fn read(name: &str, namespace: Option<&str>) -> Result<(Client, NodeRemediation), ReadError> {
-    let cluster = api_server::connect(None).await?;
-    let namespace = namespace.unwrap_or(&cluster.namespace);
-    let object = Api::namespaced(cluster.client.clone(), namespace).get_opt(name).await?;
-    Ok((cluster.client, object.ok_or_else(|| ReadError::Absent(name.to_owned(), namespace.to_owned()))?))
+pub async fn read(name: &str, namespace: Option<&str>) -> Result<(Client, NodeRemediation), CliError> {
+    let (client, namespace) = connect_in(namespace).await?;
+    let object = Api::namespaced(client.clone(), &namespace).get_opt(name).await?;
+    let absent =
+        format!("there is no remediation {name} in namespace {namespace}: `kubectl get nrem -A` lists them");
+    Ok((client, object.ok_or(absent)?))
 }
 
 /// The step, its target and the reason.

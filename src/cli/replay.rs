@@ -17,6 +17,8 @@ use super::{
     terminal::{self, CliError, block_on, in_lines},
 };
 
+const VERSION: &str = env!("CARGO_PKG_VERSION");
+
 /// Arguments of `mainstay replay`.
 #[derive(Debug, clap::Args)]
 pub struct Args {
@@ -29,22 +31,6 @@ pub struct Args {
     /// What to print
     #[arg(long, short, default_value = "text", ignore_case = true, value_parser = output::accept(output::USUAL))]
     output: Output,
-}
-
-/// Why a decision cannot be replayed.
-#[derive(Debug, thiserror::Error)]
-pub enum ReplayError {
-    /// Neither JSON nor YAML, or neither a decision nor a remediation.
-    #[error("{0} contains no decision: give it the output of kubectl get nrem NAME -o yaml, or its spec.decision")]
-    Nothing(String),
-    #[error(
-        "the remediation in {0} has no recorded decision: a user requested it, or the inputs did not fit into 16 KB"
-    )]
-    Empty(String),
-    #[error("{file} is {why}")]
-    Refused { file: String, why: String },
-    #[error("the decision in {file} cannot be read by version {}: {why}", env!("CARGO_PKG_VERSION"))]
-    Unreadable { file: String, why: String },
 }
 
 /// Exit code 0: the same decision; 1: a different one.
@@ -65,35 +51,33 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 /// The decision in a text, which is the decision itself or a `NodeRemediation` with it.
-fn decision(text: &str, file: &str) -> Result<Record, ReplayError> {
-    let nothing = || ReplayError::Nothing(file.to_owned());
-    mainstay_manifests::check_limits(text).map_err(|why| ReplayError::Refused { file: file.to_owned(), why })?;
-    let bare = serde_json::from_str::<Value>(text).ok();
-    let value = match bare {
-        Some(value) => value,
-        None => mainstay_manifests::documents(text)
-            .0
-            .into_iter()
-            .next()
-            .map(|document| document.value)
-            .ok_or_else(nothing)?,
+fn decision(text: &str, file: &str) -> Result<Record, String> {
+    let nothing = || {
+        format!(
+            "{file} contains no decision: give it the output of kubectl get nrem NAME -o yaml, or its spec.decision"
+        )
     };
+    let unrecorded = || {
+        format!(
+            "the remediation in {file} has no recorded decision: a user requested it, or the inputs did not fit into 16 KB"
+        )
+    };
+    let unreadable = |why: String| format!("the decision in {file} cannot be read by version {VERSION}: {why}");
+    mainstay_manifests::check_limits(text).map_err(|why| format!("{file} is {why}"))?;
+    let of_yaml = || Some(mainstay_manifests::documents(text).0.into_iter().next()?.value);
+    let value = serde_json::from_str::<Value>(text).ok().or_else(of_yaml).ok_or_else(nothing)?;
     let kept = match &value["spec"]["decision"] {
-        Value::Null if value["kind"] == "NodeRemediation" => return Err(ReplayError::Empty(file.to_owned())),
+        Value::Null if value["kind"] == "NodeRemediation" => return Err(unrecorded()),
         Value::Null => value,
-        Value::String(kept) if kept.is_empty() => return Err(ReplayError::Empty(file.to_owned())),
-        Value::String(kept) => serde_json::from_str(kept)
-            .map_err(|error| ReplayError::Unreadable { file: file.to_owned(), why: error.to_string() })?,
+        Value::String(kept) if kept.is_empty() => return Err(unrecorded()),
+        Value::String(kept) => serde_json::from_str(kept).map_err(|error| unreadable(error.to_string()))?,
         _ => return Err(nothing()),
     };
     if kept["engine"].is_null() {
         return Err(nothing());
     }
     let engine = kept["engine"].as_str().unwrap_or_default().to_owned();
-    serde_json::from_value(kept).map_err(|error| ReplayError::Unreadable {
-        file: file.to_owned(),
-        why: format!("version {engine} wrote it: {error}"),
-    })
+    serde_json::from_value(kept).map_err(|error| unreadable(format!("version {engine} wrote it: {error}")))
 }
 
 fn text(record: &Record, outcome: &Replay) -> String {
@@ -115,12 +99,8 @@ fn text(record: &Record, outcome: &Replay) -> String {
         Replay::Same => writeln!(page, "\nReplayed: same decision."),
         Replay::Differs(why) => writeln!(page, "\nReplayed: DIFFERENT decision. {why}"),
     };
-    if record.engine != env!("CARGO_PKG_VERSION") {
-        let _ = writeln!(
-            page,
-            "The original decision was made by another version; this is {}.",
-            env!("CARGO_PKG_VERSION")
-        );
+    if record.engine != VERSION {
+        let _ = writeln!(page, "The original decision was made by another version; this is {VERSION}.");
     }
     page
 }
@@ -142,7 +122,7 @@ fn value(record: &Record, outcome: &Replay) -> Value {
     });
     json!({
         "engine": record.engine,
-        "replayedBy": env!("CARGO_PKG_VERSION"),
+        "replayedBy": VERSION,
         "step": record.step.name(),
         "pod": record.target.pod,
         "same": *outcome == Replay::Same,
@@ -179,7 +159,7 @@ mod tests {
 
     #[test]
     fn file_without_a_decision_is_refused() {
-        let why = |text: &str| decision(text, "f.yaml").unwrap_err().to_string();
+        let why = |text: &str| decision(text, "f.yaml").unwrap_err();
         assert!(why("{}").contains("f.yaml contains no decision"), "{}", why("{}"));
         for large in ["[".repeat(65), format!("[{}1]", "1,".repeat(3_000_000))] {
             assert!(why(&large).starts_with("f.yaml is too large"), "{}", why(&large));

@@ -20,12 +20,13 @@ use mainstay_resources::{
 };
 
 use super::{
-    api_server::{self, Cluster},
     approve::who_am_i,
-    object_name::{NameError, parse_name},
+    failure::explain_denial,
+    namespaces::connect_in,
+    object_name::parse_name,
     output::{self, Output},
     remediation::{self, Deed},
-    selection::{self, PodError, to_view},
+    selection::{self, to_view},
     terminal::{CliError, block_on, print},
     wait::Waiting,
 };
@@ -69,34 +70,6 @@ enum What {
     Standby,
 }
 
-/// Why no request was created.
-#[derive(Debug, thiserror::Error)]
-pub enum RequestError {
-    #[error("the request to the cluster failed: {}", api_server::reason(.0))]
-    Api(#[from] kube::Error),
-    /// The API server denied it.
-    #[error("{0}")]
-    Refused(String),
-    #[error("{0}")]
-    Policy(#[from] policy::Problem),
-    #[error("the escalation of policy {0} has no step {1}")]
-    NotInEscalation(String, &'static str),
-    #[error("pod {0} has no controller that would recreate it")]
-    Bare(String),
-    #[error(transparent)]
-    Pod(#[from] PodError),
-    #[error(transparent)]
-    Name(#[from] NameError),
-    #[error("no policy selects pod {0}: `explain pod/{0}` shows its labels and their selectors")]
-    Unselected(String),
-    #[error("several policies select pod {0} ({1}): name one with --policy")]
-    SeveralPolicies(String, String),
-    #[error(
-        "the cluster does not return your user name: it has no SelfSubjectReview, or your credentials have no name"
-    )]
-    Unidentified,
-}
-
 impl What {
     const fn step(self) -> Step {
         match self {
@@ -119,22 +92,17 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         }
         let namespace = request.namespace().unwrap_or_default();
         let remediations: Api<NodeRemediation> = Api::namespaced(client.clone(), &namespace);
-        let created =
-            remediations.create(&PostParams::default(), &request).await.map_err(|error| match error {
-                kube::Error::Api(status) if status.is_forbidden() => RequestError::Refused(status.message),
-                error => error.into(),
-            })?;
+        let created = remediations.create(&PostParams::default(), &request).await.map_err(explain_denial)?;
         let (me, name) = (&request.spec.requested_by, created.name_any());
         args.output.tell(format!("requested as {me}: kubectl get nrem {name} -n {namespace}\n"));
         remediation::follow(client, created, Deed::Requested, &args.waiting, args.output).await
     })?
 }
 
-async fn prepare_request(args: &Args) -> Result<(Client, NodeRemediation), RequestError> {
+async fn prepare_request(args: &Args) -> Result<(Client, NodeRemediation), CliError> {
     let pod = parse_name::<Pod>(&args.pod)?;
     let policy = args.policy.clone().map(|name| parse_name::<NodeHealthPolicy>(&[name])).transpose()?;
-    let Cluster { client, namespace, .. } = api_server::connect(None).await?;
-    let namespace = args.namespace.clone().unwrap_or(namespace);
+    let (client, namespace) = connect_in(args.namespace.as_deref()).await?;
     let pod = Api::<Pod>::namespaced(client.clone(), &namespace).get(&pod).await?;
     let policy = match policy {
         Some(name) => name,
@@ -145,23 +113,25 @@ async fn prepare_request(args: &Args) -> Result<(Client, NodeRemediation), Reque
     let policy = policy::validate(&object, &network.spec)?;
     let pod = with_replica(&client, &namespace, to_view(&pod)?).await?;
     let about = about(&client, &namespace, &policy, args.what).await?;
-    let me = who_am_i(&client).await?.ok_or(RequestError::Unidentified)?;
+    let me = who_am_i(&client).await?;
     Ok((client, request(&policy, &pod, args.what.step(), &about, &me)?))
 }
 
-async fn find_only_policy(client: &Client, pod: &Pod) -> Result<String, RequestError> {
+async fn find_only_policy(client: &Client, pod: &Pod) -> Result<String, CliError> {
     let names: Vec<_> =
         selection::find_policies(client, pod).await?.selecting.iter().map(ResourceExt::name_any).collect();
-    match names.as_slice() {
-        [] => Err(RequestError::Unselected(pod.name_any())),
-        [name] => Ok(name.clone()),
-        _ => Err(RequestError::SeveralPolicies(pod.name_any(), names.join(", "))),
-    }
+    let pod = pod.name_any();
+    let why = match names.as_slice() {
+        [name] => return Ok(name.clone()),
+        [] => format!("no policy selects pod {pod}: `explain pod/{pod}` shows its labels and their selectors"),
+        _ => format!("several policies select pod {pod} ({}): name one with --policy", names.join(", ")),
+    };
+    Err(why.into())
 }
 
 /// The pod as the replica that the operator takes it for. Outside a `StatefulSet` that depends on its siblings and on the
 /// journal. A user who may not list those gets the first replica, which the operator refuses if it is wrong.
-async fn with_replica(client: &Client, namespace: &str, pod: PodView) -> Result<PodView, RequestError> {
+async fn with_replica(client: &Client, namespace: &str, pod: PodView) -> kube::Result<PodView> {
     if pod.owner.as_ref().is_none_or(|owner| owner.kind == "StatefulSet") {
         return Ok(pod);
     }
@@ -181,7 +151,7 @@ async fn with_replica(client: &Client, namespace: &str, pod: PodView) -> Result<
 }
 
 /// The current revision of the job, or the current signing term of the identity, for which the step is requested.
-async fn about(client: &Client, namespace: &str, policy: &Policy, what: What) -> Result<About, RequestError> {
+async fn about(client: &Client, namespace: &str, policy: &Policy, what: What) -> kube::Result<About> {
     let mut about = About::default();
     match (what, &policy.escalation.job, &policy.escalation.failover) {
         (What::Job, Some(job), _) => {
@@ -207,10 +177,11 @@ fn request(
     step: Step,
     about: &About,
     by: &str,
-) -> Result<NodeRemediation, RequestError> {
-    let slot = pod.slot().ok_or_else(|| RequestError::Bare(pod.name.clone()))?.into_owned();
+) -> Result<NodeRemediation, String> {
+    let bare = || format!("pod {} has no controller that would recreate it", pod.name);
+    let slot = pod.slot().ok_or_else(bare)?.into_owned();
     let action = action(policy, step, &slot, about)
-        .ok_or_else(|| RequestError::NotInEscalation(policy.id.name.clone(), step.name()))?;
+        .ok_or_else(|| format!("the escalation of policy {} has no step {}", policy.id.name, step.name()))?;
     let spec = NodeRemediationSpec {
         network: policy.network.clone(),
         policy: policy.identity(),
@@ -296,7 +267,7 @@ mod tests {
     fn step_that_the_policy_lacks_is_refused() {
         let error =
             request(&policy(&json!({"page": {}})), &pod(), Step::Restart, &About::default(), "ann").unwrap_err();
-        assert_eq!(error.to_string(), "the escalation of policy rpc has no step restart");
+        assert_eq!(error, "the escalation of policy rpc has no step restart");
     }
 
     #[test]

@@ -17,10 +17,6 @@ pub struct Selection {
     pub others: Vec<NodeHealthPolicy>,
 }
 
-#[derive(Debug, thiserror::Error)]
-#[error("failed to read pod {0}: {1}")]
-pub struct PodError(String, serde_json::Error);
-
 pub async fn find_policies(client: &Client, pod: &Pod) -> kube::Result<Selection> {
     let policies = Api::<NodeHealthPolicy>::namespaced(client.clone(), &pod.namespace().unwrap_or_default());
     let policies = policies.list(&ListParams::default()).await?.into_iter().map(in_lines);
@@ -35,6 +31,7 @@ pub fn parse_selector(policy: &NodeHealthPolicy) -> Option<Selector> {
 }
 
 /// The pod as the operator sees it.
-pub fn to_view(pod: &Pod) -> Result<PodView, PodError> {
-    serde_json::to_value(pod).and_then(serde_json::from_value).map_err(|error| PodError(pod.name_any(), error))
+pub fn to_view(pod: &Pod) -> Result<PodView, String> {
+    let view = serde_json::to_value(pod).and_then(serde_json::from_value);
+    view.map_err(|error| format!("failed to read pod {}: {error}", pod.name_any()))
 }

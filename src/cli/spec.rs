@@ -9,13 +9,9 @@ use mainstay_resources::NetworkSpec;
 
 use super::terminal::{self, CliError};
 
-#[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-pub struct SpecError(String);
-
 pub fn read(file: &str) -> Result<(Policy, NetworkSpec), CliError> {
     let text = terminal::read(file)?;
-    let wrong = |why: &str| SpecError(line(&format!("{file}: {why}")));
+    let wrong = |why: &str| line(&format!("{file}: {why}"));
     require_valid(file, &text)?;
     let policies = policies(&text);
     let [object] = policies.as_slice() else {

@@ -12,6 +12,7 @@ use super::{
     api_server,
     cluster_reader::ClusterReader,
     colour::{Page, Tone},
+    failure::reading,
     namespaces::NamespaceFilter,
     output::{self, Output},
     terminal::{self, CliError, block_on, print, warn},
@@ -37,16 +38,6 @@ pub struct Args {
     output: Output,
 }
 
-#[derive(Debug, thiserror::Error)]
-#[error("failed to read the cluster: {}", api_server::reason(.0))]
-pub struct StatusError(kube::Error);
-
-impl StatusError {
-    pub const fn new(error: kube::Error) -> Self {
-        Self(error)
-    }
-}
-
 /// The cluster at one moment.
 struct Status {
     page: Page,
@@ -57,7 +48,7 @@ struct Status {
 /// Exit code 0: nothing needs attention; 1: something does, or nothing is watched; 2: the policies cannot be read.
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     block_on(async {
-        let cluster = api_server::connect(None).await.map_err(StatusError)?;
+        let cluster = api_server::connect(None).await.map_err(reading("the cluster"))?;
         let reader = ClusterReader::new(cluster.client, args.filter.namespace().map(str::to_owned));
         // Also for a watch: a first read that fails is most often a wrong context or name.
         let status = read_status(&reader, args).await?;
@@ -72,7 +63,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 async fn read_status(reader: &ClusterReader, args: &Args) -> Result<Status, CliError> {
     let filter = Filter { network: args.network.clone().unwrap_or_default(), ..Filter::default() };
     let (state, failure) = reader.read().await;
-    failure.map_or(Ok(()), |error| Err(StatusError(error)))?;
+    failure.map_or(Ok(()), Err).map_err(reading("the cluster"))?;
     let overview = Overview::of(&state, &filter);
     if let Some(name) = args.network.as_ref().filter(|_| overview.networks.is_empty()) {
         let known: Vec<_> = state.networks.iter().filter_map(|network| network.metadata.name.as_deref()).collect();

@@ -16,6 +16,7 @@ use serde_json::json;
 
 use super::{
     api_server::{self, ClusterChoice, complain},
+    failure::has_code,
     program,
     terminal::{CliError, block_on, print},
 };
@@ -80,8 +81,6 @@ pub fn stopped_by(config_map: &str) -> Option<&str> {
 pub enum StopError {
     #[error("MAINSTAY_INSTALLATION is {0:?} and not namespace/name: correct it, or use --namespace")]
     Installation(String),
-    #[error("the request to the cluster failed: {}", api_server::reason(.0))]
-    Cluster(kube::Error),
     #[error("failed to find the installations: {reason}\nwith kubectl: {1}", reason = api_server::reason(.0))]
     Find(kube::Error, String),
     #[error("no installation of Mainstay in {0}: name its namespace with --namespace, or use --all-namespaces")]
@@ -125,8 +124,8 @@ fn wanted(scope: &Scope, variable: Option<&str>) -> Result<Wanted, StopError> {
 
 /// Starts (`Some(why)`) or ends (`None`) the stop of all wanted installations concurrently. Returns whether all were
 /// changed.
-async fn set(wanted: Wanted, why: Option<&str>) -> Result<bool, StopError> {
-    let cluster = api_server::connect(Some(DEADLINE)).await.map_err(StopError::Cluster)?;
+async fn set(wanted: Wanted, why: Option<&str>) -> Result<bool, CliError> {
+    let cluster = api_server::connect(Some(DEADLINE)).await?;
     let found = match wanted {
         Wanted::One(installation) => vec![installation],
         Wanted::All => find(&cluster.client, None, why).await?,
@@ -145,7 +144,7 @@ async fn find_nearest(
     why: Option<&str>,
 ) -> Result<Vec<Installation>, StopError> {
     let here = find(client, Some(namespace), why).await;
-    let is_forbidden = matches!(&here, Err(StopError::Find(kube::Error::Api(status), _)) if status.code == 403);
+    let is_forbidden = matches!(&here, Err(StopError::Find(error, _)) if has_code(error, 403));
     let error = match here {
         Ok(found) => return Ok(found),
         // The context's namespace is seldom that of the installation.

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use super::{
     api_server,
+    namespaces::connect_in,
     terminal::{CliError, block_on, print},
 };
 
@@ -33,10 +34,10 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
         .map_err(|error| format!("failed to read {}: {error}", args.file.display()))?;
     let patch = Patch::Merge(json!({"data": {"interchange.json": history.to_json()}}));
     let stored = block_on(async {
-        let cluster = api_server::connect(None).await?;
-        let maps =
-            Api::<ConfigMap>::namespaced(cluster.client, args.namespace.as_ref().unwrap_or(&cluster.namespace));
-        maps.patch(&args.config_map, &PatchParams::default(), &patch).await
+        let (client, namespace) = connect_in(args.namespace.as_deref()).await?;
+        Api::<ConfigMap>::namespaced(client, &namespace)
+            .patch(&args.config_map, &PatchParams::default(), &patch)
+            .await
     })?;
     stored.map_err(|error| {
         format!("failed to write ConfigMap {}: {}", args.config_map, api_server::reason(&error))

@@ -14,6 +14,7 @@ use serde_json::json;
 
 use super::{
     api_server,
+    failure::has_code,
     namespaces::{NamespaceFilter, scope_api},
     output::{self, Output},
     stop::OPERATOR_SELECTOR,
@@ -86,7 +87,7 @@ fn describe(operator: &Operator) -> String {
 async fn find_operators(namespace: Option<&str>) -> Result<Vec<Operator>, String> {
     let cluster = api_server::connect(Some(DEADLINE)).await.map_err(|error| api_server::reason(&error))?;
     let mut listed = list_operators(&cluster.client, namespace).await;
-    if namespace.is_none() && listed.as_ref().is_err_and(is_forbidden) {
+    if namespace.is_none() && listed.as_ref().is_err_and(|error| has_code(error, 403)) {
         for nearby in [cluster.namespace.as_str(), USUAL_NAMESPACE] {
             if let Ok(found) = list_operators(&cluster.client, Some(nearby)).await
                 && !found.is_empty()
@@ -102,22 +103,18 @@ async fn find_operators(namespace: Option<&str>) -> Result<Vec<Operator>, String
             Err(format!("{place} has no pod or Deployment with the labels {OPERATOR_SELECTOR}"))
         }
         Ok(found) => Ok(found),
-        Err(error) if is_forbidden(&error) => {
+        Err(error) if has_code(&error, 403) => {
             Err(format!("{}; name its namespace with --namespace", api_server::reason(&error)))
         }
         Err(error) => Err(api_server::reason(&error)),
     }
 }
 
-fn is_forbidden(error: &kube::Error) -> bool {
-    matches!(error, kube::Error::Api(status) if status.code == 403)
-}
-
 /// The pods say what runs. Without any, or without the permission, the Deployments say what is to run.
 async fn list_operators(client: &Client, namespace: Option<&str>) -> kube::Result<Vec<Operator>> {
     let labelled = ListParams::default().labels(OPERATOR_SELECTOR);
     let pods = match scope_api::<Pod>(client, namespace).list(&labelled).await {
-        Err(error) if is_forbidden(&error) => Vec::new(),
+        Err(error) if has_code(&error, 403) => Vec::new(),
         listed => listed?.items,
     };
     let mut counts = BTreeMap::<Operator, usize>::new();

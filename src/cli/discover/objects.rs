@@ -9,6 +9,7 @@ use serde_json::Value;
 
 use crate::cli::{
     api_server::{Cluster, reason},
+    failure::has_code,
     terminal::warn,
 };
 
@@ -32,10 +33,6 @@ const KINDS: [(&str, &str, &str, &str); 8] = [
     ),
     ("Network", OWN, "networks", "applying the output may replace one: try `kubectl diff` first"),
 ];
-
-pub fn has_code(error: &kube::Error, code: u16) -> bool {
-    matches!(error, kube::Error::Api(status) if status.code == code)
-}
 
 pub async fn get(client: &Client, path: &str) -> Result<Value, kube::Error> {
     client.request(Request::get(path).body(Vec::new()).map_err(kube::Error::HttpError)?).await

@@ -5,7 +5,7 @@ use std::{process::ExitCode, time::Duration};
 use mainstay_discovery::{ServiceChanges, examine_without_ports};
 use serde_json::json;
 
-use super::{Args, CliError, Output, Progress, api_server, objects, print, select, warn};
+use super::{Args, CliError, Output, Progress, api_server, objects, print, reading, select, warn};
 
 /// Mainstay labels pods within seconds of a change of the mode, or of its start.
 const LOOKS: u32 = 20;
@@ -13,7 +13,7 @@ const PAUSE: Duration = Duration::from_secs(3);
 
 pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
     let progress = Progress::show("reading the Services".into());
-    let failed = |error| format!("failed to read the cluster: {}", api_server::reason(&error));
+    let failed = &reading("the cluster");
     let cluster = api_server::connect(None).await.map_err(failed)?;
     let mut changes = ServiceChanges::default();
     for _ in 0..LOOKS {

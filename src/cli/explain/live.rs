@@ -18,26 +18,15 @@ use mainstay_resources::{
 use serde_json::{Value, json};
 
 use super::{find_objects, step};
-use crate::cli::{api_server, namespaces::scope_api, progress::Progress, terminal::in_lines};
+use crate::cli::{
+    failure::reading,
+    namespaces::{connect_in, scope_api},
+    progress::Progress,
+    terminal::in_lines,
+};
 
 /// Number of attempts shown per target, newest first.
 const MOST_ATTEMPTS: usize = 8;
-
-#[derive(Debug, thiserror::Error)]
-pub enum LiveError {
-    #[error("failed to read {0}: {reason}", reason = api_server::reason(.1))]
-    Api(String, kube::Error),
-    #[error("no {what} in {place}: kubectl get {plural} -A lists them")]
-    NotFound { what: String, place: String, plural: String },
-    #[error("policy {0} lists no unhealthy target {1}: the pod is healthy, or the policy does not select it")]
-    NoTarget(String, String),
-}
-
-impl LiveError {
-    pub fn reading(what: &str) -> impl FnOnce(kube::Error) -> Self {
-        move |error| Self::Api(what.to_owned(), error)
-    }
-}
 
 #[derive(Clone, Copy, Debug)]
 pub struct Style {
@@ -55,12 +44,10 @@ pub struct Found {
 }
 
 /// Reads a policy, its remediations and the ledger of its network.
-pub async fn find(name: &str, namespace: Option<&str>) -> Result<Found, LiveError> {
-    let cluster =
-        api_server::connect(None).await.map_err(LiveError::reading("the configuration of the cluster"))?;
-    let namespace = Some(namespace.unwrap_or(&cluster.namespace));
-    let policies = find_objects(&cluster.client, namespace, Some(name)).await?;
-    Ok(gather(&cluster.client, namespace, policies).await?.remove(0))
+pub async fn find(name: &str, namespace: Option<&str>) -> Result<Found, String> {
+    let (client, namespace) = connect_in(namespace).await.map_err(reading("the configuration of the cluster"))?;
+    let policies = find_objects(&client, Some(&namespace), Some(name)).await?;
+    Ok(gather(&client, Some(&namespace), policies).await?.remove(0))
 }
 
 /// Adds those to each of the policies of one namespace, or of all.
@@ -68,9 +55,9 @@ pub async fn gather(
     client: &Client,
     namespace: Option<&str>,
     policies: Vec<NodeHealthPolicy>,
-) -> Result<Vec<Found>, LiveError> {
+) -> Result<Vec<Found>, String> {
     let journal = scope_api(client, namespace).list(&ListParams::default()).await;
-    let journal = journal.map_err(LiveError::reading("the remediations"))?.items;
+    let journal = journal.map_err(reading("the remediations"))?.items;
     let (mut found, progress) = (Vec::new(), Progress::show("reading policies".into()));
     for policy in policies {
         progress.update(format!("reading policy {}", policy.name_any()));
@@ -97,10 +84,11 @@ async fn gather_one(client: &Client, policy: NodeHealthPolicy, journal: &[NodeRe
 }
 
 /// Explains the policy, or only one of its targets.
-pub fn explain(found: &Found, target: Option<&str>, style: Style) -> Result<String, LiveError> {
+pub fn explain(found: &Found, target: Option<&str>, style: Style) -> Result<String, String> {
     let accounts = list_accounts(found, target, style.now);
     if let (Some(pod), true) = (target, accounts.is_empty()) {
-        return Err(LiveError::NoTarget(found.policy.name_any(), pod.to_owned()));
+        let why = "the pod is healthy, or the policy does not select it";
+        return Err(format!("policy {} lists no unhealthy target {pod}: {why}", found.policy.name_any()));
     }
     Ok(accounts
         .iter()
@@ -328,7 +316,7 @@ fn guards(page: &mut String, of: &TargetStatus) {
 mod tests {
     use super::*;
 
-    fn explain(found: &Found, target: Option<&str>) -> Result<String, LiveError> {
+    fn explain(found: &Found, target: Option<&str>) -> Result<String, String> {
         super::explain(found, target, Style { now: "2026-11-25T10:02:00Z".parse().unwrap(), is_verbose: true })
     }
 
@@ -433,6 +421,6 @@ mod tests {
     #[test]
     fn healthy_target_is_not_explained() {
         assert!(explain(&found(), Some("gaia-1")).is_ok());
-        assert!(explain(&found(), Some("gaia-0")).unwrap_err().to_string().contains("is healthy"));
+        assert!(explain(&found(), Some("gaia-0")).unwrap_err().contains("is healthy"));
     }
 }

@@ -8,11 +8,9 @@ use mainstay_analysis::format::count;
 use mainstay_resources::IGNORE;
 use serde_json::json;
 
-use super::{
-    Explanation,
-    live::{self, LiveError},
-};
+use super::{Explanation, live};
 use crate::cli::{
+    failure::reading,
     program,
     selection::{self, Selection},
     terminal::CliError,
@@ -20,7 +18,7 @@ use crate::cli::{
 
 pub async fn explain(client: &Client, pod: &Pod, style: live::Style) -> Result<Explanation, CliError> {
     let (name, namespace) = (pod.name_any(), pod.namespace().unwrap_or_default());
-    let selection = selection::find_policies(client, pod).await.map_err(LiveError::reading("the policies"))?;
+    let selection = selection::find_policies(client, pod).await.map_err(reading("the policies"))?;
     let notes = list_notes(pod, &selection)?;
     let policies = live::gather(client, Some(&namespace), selection.selecting).await?;
     let mut text = format!("pod {name} is selected by {}\n", count(policies.len(), "policy", "policies"));

@@ -67,7 +67,7 @@ fn metrics_path_is_taken_from_the_address() {
 
 #[test]
 fn unknown_names_are_refused_with_the_known_ones() {
-    let why = |what: &str, at: &str| subject(&args(what, at)).unwrap_err().to_string();
+    let why = |what: &str, at: &str| subject(&args(what, at)).unwrap_err();
     assert!(why("nocoin", "h:1").contains("CometBFT, EthereumExecution"), "{}", why("nocoin", "h:1"));
     assert!(why("solana/king", "h:1").contains("FullNode"));
     assert!(why("metrics/x", "h:1").contains("Hermes"));

@@ -18,9 +18,9 @@ use sha2::{Digest, Sha256};
 use super::Args;
 use crate::cli::{
     api_server,
+    failure::reading,
     namespaces::scope_api,
     recording::recording,
-    status::StatusError,
     terminal::{self, CliError, block_on},
 };
 
@@ -44,7 +44,7 @@ pub fn journal(args: &Args, now: Timestamp) -> Result<Journal, CliError> {
             let policies = scope_api(&client, namespace).list(&all).await.map_or_default(|list| list.items);
             Ok((scope_api(&client, namespace).list(&all).await?.items, policies))
         });
-        (entries, policies) = listed?.map_err(StatusError::new)?;
+        (entries, policies) = listed?.map_err(reading("the cluster"))?;
         origins.push(format!("the cluster at {now:.0}"));
     }
     let scope =
