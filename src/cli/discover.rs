@@ -13,12 +13,11 @@ use mainstay_core::signal::text::line;
 use mainstay_discovery::{
     Inventory, Options, Proposal, Proxies, Reference, Workload, examine, examine_without_ports, propose,
 };
-use serde_json::json;
 
 use super::{
     api_server,
     failure::reading,
-    output::{self, Output},
+    output::{self, Output, to_list},
     progress::Progress,
     terminal::{CliError, block_on, print, print_to_stderr, warn},
 };
@@ -100,11 +99,7 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     if args.proxy {
         return print_proxies(&proposal.proxies, args.output);
     }
-    print(&if args.output == Output::Json {
-        args.output.format(&proposal.to_list())?
-    } else {
-        proposal.format_yaml()
-    })?;
+    args.output.print_manifests(&proposal.to_list(), || proposal.format_yaml())?;
     print_to_stderr(&proposal.format_table());
     if !proposal.has_findings() {
         warn(
@@ -115,19 +110,15 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
 }
 
 fn print_proxies(proxies: &Proxies, output: Output) -> Result<ExitCode, CliError> {
-    let items: Vec<_> = proxies.objects.iter().map(|(_, object)| object).collect();
-    print(&if output == Output::Json {
-        output.format(&json!({"apiVersion": "v1", "kind": "List", "items": items}))?
-    } else {
-        proxies.format_yaml()
-    })?;
+    output
+        .print_manifests(&to_list(proxies.objects.iter().map(|(_, object)| object)), || proxies.format_yaml())?;
     for note in &proxies.notes {
         warn(&line(note));
     }
-    if items.is_empty() && proxies.notes.is_empty() {
+    if proxies.objects.is_empty() && proxies.notes.is_empty() {
         warn("found no workload with two or more full nodes: `mainstay discover` shows the roles that it finds");
     }
-    Ok(ExitCode::from(u8::from(items.is_empty())))
+    Ok(ExitCode::from(u8::from(proxies.objects.is_empty())))
 }
 
 fn select<'a>(inventory: &'a Inventory, args: &Args) -> Vec<&'a Workload> {

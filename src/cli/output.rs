@@ -5,6 +5,7 @@ use clap::{
     builder::{PossibleValuesParser, TypedValueParser},
 };
 use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::{
     colour::Page,
@@ -30,6 +31,11 @@ pub fn accept(forms: &[Output]) -> impl TypedValueParser<Value = Output> + use<>
     PossibleValuesParser::new(names).try_map(|name| Output::from_str(&name, true))
 }
 
+/// Several objects as kubectl prints and reads them.
+pub fn to_list<'a>(items: impl IntoIterator<Item = &'a Value>) -> Value {
+    json!({"apiVersion": "v1", "kind": "List", "items": Vec::from_iter(items)})
+}
+
 impl Output {
     pub const fn is_data(self) -> bool {
         matches!(self, Self::Json | Self::Yaml)
@@ -39,6 +45,11 @@ impl Output {
     pub fn print<P: Into<Page>>(self, data: &impl Serialize, words: impl FnOnce() -> P) -> Result<(), CliError> {
         let page = if self.is_data() { self.format(data)?.into() } else { words().into() };
         Ok(page.print()?)
+    }
+
+    /// Prints objects to apply: this JSON if that was chosen, else YAML with its comments.
+    pub fn print_manifests(self, data: &Value, yaml: impl FnOnce() -> String) -> Result<(), CliError> {
+        Ok(terminal::print(&if self == Self::Json { self.format(data)? } else { yaml() })?)
     }
 
     /// One document: YAML if that was chosen, else JSON.

@@ -17,8 +17,8 @@ use super::{
     },
     failure::{has_code, reading},
     namespaces::connect_in,
-    output::{self, Output},
-    terminal::{self, CliError, block_on, print, print_to_stderr, warn},
+    output::{self, Output, to_list},
+    terminal::{self, CliError, block_on, print_to_stderr, warn},
 };
 
 const KINDS: [(&str, &str, &str); 12] = [
@@ -136,12 +136,8 @@ pub fn run(args: &Args) -> Result<ExitCode, CliError> {
                 return Ok(ExitCode::from(1));
             }
         };
-        let items: Vec<_> = protection.objects.iter().map(|(_, object)| object).collect();
-        print(&if args.output == Output::Json {
-            args.output.format(&json!({"apiVersion": "v1", "kind": "List", "items": items}))?
-        } else {
-            protection.format_yaml()
-        })?;
+        let list = to_list(protection.objects.iter().map(|(_, object)| object));
+        args.output.print_manifests(&list, || protection.format_yaml())?;
         say(
             &format!(
                 "Apply this while {name} goes on signing. `mainstay status -n {namespace}` then names each next step."

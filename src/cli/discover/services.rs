@@ -3,9 +3,8 @@
 use std::{process::ExitCode, time::Duration};
 
 use mainstay_discovery::{ServiceChanges, examine_without_ports};
-use serde_json::json;
 
-use super::{Args, CliError, Output, Progress, api_server, objects, print, reading, select, warn};
+use super::{Args, CliError, Progress, api_server, objects, print, reading, select, to_list, warn};
 
 /// Mainstay labels pods within seconds of a change of the mode, or of its start.
 const LOOKS: u32 = 20;
@@ -39,12 +38,10 @@ pub(super) async fn print_services(args: &Args) -> Result<ExitCode, CliError> {
     } else if !args.patches {
         warn("an upgrade or a forced apply may undo this: commit what `mainstay discover --patches` prints");
     }
-    print(&match (args.patches, args.output) {
-        (true, Output::Yaml) => changes.format_component(),
-        (true, output) => output.format(&changes.to_component())?,
-        (false, output) => {
-            output.format(&json!({"apiVersion": "v1", "kind": "List", "items": changes.services}))?
-        }
-    })?;
+    if args.patches {
+        args.output.print_manifests(&changes.to_component(), || changes.format_component())?;
+    } else {
+        print(&args.output.format(&to_list(&changes.services))?)?;
+    }
     Ok(ExitCode::SUCCESS)
 }

@@ -8,12 +8,11 @@ use std::{
 use mainstay_core::policy::ChainKind;
 use mainstay_manifests::{check::check, explain, networks, policies};
 use mainstay_resources::Family;
-use serde_json::json;
 
 use super::{experimental, highlight};
 use crate::cli::{
     check::to_page,
-    output::Output,
+    output::{Output, to_list},
     terminal::{CliError, in_lines, print, warn},
 };
 
@@ -57,10 +56,7 @@ pub fn explain(files: &[(String, String)], family: Option<Family>, output: Outpu
             print(&documents.collect::<Result<Vec<_>, _>>()?.join("---\n"))?;
         }
         (Output::Json, [manifest]) => print(&output.format(manifest)?)?,
-        // As kubectl prints several objects, and reads them.
-        (Output::Json, _) => {
-            print(&output.format(&json!({"apiVersion": "v1", "kind": "List", "items": manifests}))?)?;
-        }
+        (Output::Json, _) => print(&output.format(&to_list(&manifests))?)?,
         _ => highlight(&pages.join("\n")).print()?,
     }
     Ok(ExitCode::SUCCESS)
