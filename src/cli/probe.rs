@@ -4,12 +4,13 @@ mod table;
 #[cfg(test)]
 mod tests;
 
-use std::{net::Ipv6Addr, process::ExitCode, time::Duration};
+use std::{net::Ipv6Addr, process::ExitCode, sync::Arc, time::Duration};
 
 use mainstay_core::{
-    policy::{Reference, SYNC_PROGRESS, Source, SourceKind, preset},
+    policy::{ClientPlan, Reference, SYNC_PROGRESS, Source, SourceKind, preset},
     signal::{LatestValues, Signal, Unknown},
 };
+use mainstay_net::credential::{AllowedRequests, Credential, SecretHeader};
 use mainstay_net::{Client, Clock, SystemClock, address::Reach};
 use mainstay_resources::{
     Family,
@@ -19,14 +20,10 @@ use mainstay_telemetry::{AnySource, Expected, Source as _};
 use reqwest::Url;
 
 use super::{
-    family::family,
+    family::{family, find_variant, plain},
     output::{self, Output},
     terminal::{CliError, block_on, clear, print},
 };
-
-use mainstay_core::policy::ClientPlan;
-use mainstay_net::credential::{AllowedRequests, Credential, SecretHeader};
-use std::sync::Arc;
 
 /// Arguments of `mainstay probe`.
 #[derive(Debug, clap::Args)]
@@ -201,18 +198,13 @@ fn subject(args: &Args) -> Result<Subject, String> {
     let (family, mut source) = if let Some(source) = of_client {
         (Family::Other, source)
     } else if plain(of) == "metrics" {
-        let reads = named(role, &EXPORTERS).ok_or_else(|| {
-            let known: Vec<_> = EXPORTERS.iter().map(|(name, _)| *name).collect();
-            format!("unknown exporter: write metrics/ and one of {}", known.join(", "))
-        })?;
+        let reads = find_variant(role, &EXPORTERS)
+            .map_err(|known| format!("unknown exporter: write metrics/ and one of {known}"))?;
         (Family::Other, page(&mut base, Some(reads)))
     } else {
         let family = family(of).map_err(|why| format!("{of}: {why}, or metrics, or a client such as bitcoin"))?;
-        let role = if role.is_empty() { Some(Role::FullNode) } else { named(role, &ROLES) };
-        let role = role.ok_or_else(|| {
-            let known: Vec<_> = ROLES.iter().map(|(name, _)| *name).collect();
-            format!("unknown role: write one of {}", known.join(", "))
-        })?;
+        let role = if role.is_empty() { Ok(Role::FullNode) } else { find_variant(role, &ROLES) };
+        let role = role.map_err(|known| format!("unknown role: write one of {known}"))?;
         let preset = preset(family, role).sources.into_iter().next();
         let source = preset
             .ok_or_else(|| format!("{what} cannot be probed: its preset names no source; use --spec FILE"))?;
@@ -292,34 +284,20 @@ fn address(text: &str) -> Result<String, String> {
     Ok(text.trim_end_matches('/').to_owned())
 }
 
-fn plain(text: &str) -> String {
-    text.to_lowercase().replace(['-', '_'], "")
-}
+const ROLES: [Role; 6] =
+    [Role::FullNode, Role::Sentry, Role::Validator, Role::Signer, Role::Relayer, Role::Oracle];
 
-fn named<T: Copy>(text: &str, known: &[(&str, T)]) -> Option<T> {
-    known.iter().find(|(name, _)| plain(name) == plain(text)).map(|(_, of)| *of)
-}
-
-const ROLES: [(&str, Role); 6] = [
-    ("FullNode", Role::FullNode),
-    ("Sentry", Role::Sentry),
-    ("Validator", Role::Validator),
-    ("Signer", Role::Signer),
-    ("Relayer", Role::Relayer),
-    ("Oracle", Role::Oracle),
-];
-
-const EXPORTERS: [(&str, Exporter); 12] = [
-    ("CometBFT", Exporter::CometBFT),
-    ("EthereumExecution", Exporter::EthereumExecution),
-    ("EthereumConsensus", Exporter::EthereumConsensus),
-    ("EthereumValidator", Exporter::EthereumValidator),
-    ("Substrate", Exporter::Substrate),
-    ("Solana", Exporter::Solana),
-    ("Hermes", Exporter::Hermes),
-    ("Rly", Exporter::Rly),
-    ("Hyperlane", Exporter::Hyperlane),
-    ("Chainlink", Exporter::Chainlink),
-    ("Pyth", Exporter::Pyth),
-    ("Machine", Exporter::Machine),
+const EXPORTERS: [Exporter; 12] = [
+    Exporter::CometBFT,
+    Exporter::EthereumExecution,
+    Exporter::EthereumConsensus,
+    Exporter::EthereumValidator,
+    Exporter::Substrate,
+    Exporter::Solana,
+    Exporter::Hermes,
+    Exporter::Rly,
+    Exporter::Hyperlane,
+    Exporter::Chainlink,
+    Exporter::Pyth,
+    Exporter::Machine,
 ];
