@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{
     colour::{Page, Tone},
-    explain::live::{Found, find},
+    explain::live::find,
     object_name::parse_name,
     output::{self, Output},
     terminal::{CliError, block_on},
@@ -33,14 +33,12 @@ pub struct Args {
 pub fn run(args: &Args) -> Result<ExitCode, CliError> {
     let names = parse_names(args)?;
     let [current, changed] = names.each_ref().map(|name| block_on(find(name, args.namespace.as_deref())));
-    let (
-        Found { policy: current, remediations: taken, .. },
-        Found { policy: changed, remediations: recorded, .. },
-    ) = (current??, changed??);
-    if changed.spec.mode != Mode::DryRun || current.spec.mode == Mode::Observe {
+    let (current, changed) = (current??, changed??);
+    if changed.policy.spec.mode != Mode::DryRun || current.policy.spec.mode == Mode::Observe {
         return Err(format!("{} needs mode DryRun, and {} any mode but Observe", names[1], names[0]).into());
     }
-    let Comparison { since, same, differences } = compare(&current, &taken, &changed, recorded);
+    let Comparison { since, same, differences } =
+        compare(&current.policy, &current.remediations, &changed.policy, changed.remediations);
     let data = json!({"current": names[0], "changed": names[1], "since": since, "same": same, "differences": differences});
     args.output.print(&data, || {
         let mut page =

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, BTreeSet},
-    fmt::Debug,
     sync::Arc,
 };
 
@@ -11,15 +10,14 @@ use jiff::Timestamp;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{
     Api, Client, ResourceExt,
-    api::ListParams,
-    core::{NamespaceResourceScope, PartialObjectMeta},
+    api::{ListParams, ObjectList},
+    core::PartialObjectMeta,
 };
 use mainstay_analysis::incidents::History;
 use mainstay_core::signal::text;
 use mainstay_operator::{cluster::STOP_ANNOTATION, dashboard::State};
 use mainstay_resources::{FailoverGroup, Network, NetworkLedger, NodeHealthPolicy, NodeRemediation, SHARD};
 use parking_lot::Mutex;
-use serde::de::DeserializeOwned;
 
 use super::{
     api_server,
@@ -43,18 +41,9 @@ struct Lists {
 
 impl Lists {
     /// A kind that may not be listed is left out, and a note says so.
-    fn take<K: Clone + DeserializeOwned + Debug>(
-        &mut self,
-        kind: &str,
-        listed: kube::Result<kube::api::ObjectList<K>>,
-    ) -> Vec<Arc<K>> {
-        match listed {
-            Ok(list) => list.items.into_iter().map(Arc::new).collect(),
-            Err(error) => {
-                self.note(kind, &error);
-                Vec::new()
-            }
-        }
+    fn take<K: Clone>(&mut self, kind: &str, listed: kube::Result<ObjectList<K>>) -> Vec<Arc<K>> {
+        let listed = listed.inspect_err(|error| self.note(kind, error));
+        listed.into_iter().flatten().map(Arc::new).collect()
     }
 
     fn note(&mut self, kind: &str, error: &kube::Error) {
@@ -65,13 +54,6 @@ impl Lists {
 impl ClusterReader {
     pub fn new(client: Client, namespace: Option<String>) -> Self {
         Self { client, namespace, history: Arc::default() }
-    }
-
-    fn api<K>(&self) -> Api<K>
-    where
-        K: kube::Resource<Scope = NamespaceResourceScope, DynamicType = ()>,
-    {
-        scope_api(&self.client, self.namespace.as_deref())
     }
 
     /// The warnings about missing leaders, and about emergency stops.
@@ -119,9 +101,9 @@ impl ClusterReader {
         let all = ListParams::default().match_any();
         let (networks, policies, remediations, groups, maps) = (
             Api::<Network>::all(self.client.clone()),
-            self.api::<NodeHealthPolicy>(),
-            self.api::<NodeRemediation>(),
-            self.api::<FailoverGroup>(),
+            scope_api::<NodeHealthPolicy>(&self.client, self.namespace.as_deref()),
+            scope_api::<NodeRemediation>(&self.client, self.namespace.as_deref()),
+            scope_api::<FailoverGroup>(&self.client, self.namespace.as_deref()),
             Api::<ConfigMap>::all(self.client.clone()),
         );
         let stops = ListParams::default().labels(stop::SELECTOR);

@@ -62,6 +62,7 @@ use std::process::ExitCode;
 use clap::{ColorChoice, CommandFactory, FromArgMatches, Parser, Subcommand};
 
 pub use failure::describe_failure;
+use order::OrderCommand;
 use terminal::CliError;
 
 /// Self-healing for blockchain nodes on Kubernetes.
@@ -150,7 +151,7 @@ enum Command {
     /// Start the emergency stop: no pod is touched until `resume`
     Stop(stop::StopArgs),
     /// End the emergency stop
-    Resume(stop::ResumeArgs),
+    Resume(stop::Scope),
     /// Print the version of this program, and that of the operator in the cluster
     Version(version::Args),
     /// Print the script that completes commands and flags in a shell
@@ -215,18 +216,18 @@ fn run_command(Cli { command, color, cluster }: Cli) -> Result<ExitCode, CliErro
         Command::Notify(args) => notify::run(&args),
         Command::Run(args) => run::run(args),
         Command::Prepare(args) => prepare::run(&args),
-        Command::Init(args) => order::init(&args),
-        Command::Adopt(args) => order::adopt(&args),
-        Command::Failover(args) => order::failover(&args),
-        Command::Release(args) => order::release(&args),
+        Command::Init(args) => order::run(&OrderCommand::Init(&args)),
+        Command::Adopt(args) => order::run(&OrderCommand::Adopt(&args)),
+        Command::Failover(args) => order::run(&OrderCommand::Failover(&args)),
+        Command::Release(args) => order::run(&OrderCommand::Release(&args)),
         Command::Identity(args) => identity::run(&args),
         Command::CopyKey(args) => copy_key::run(&args),
         Command::Protect(args) => protect::run(&args),
         Command::StoreHistory(args) => store_history::run(&args),
         Command::Signer(args) => signer::run(*args),
         Command::Keep(args) => keep::run(args),
-        Command::Stop(args) => stop::run_stop(&args),
-        Command::Resume(args) => stop::run_resume(&args),
+        Command::Stop(args) => stop::run(&args.scope, Some(&args.why)),
+        Command::Resume(scope) => stop::run(&scope, None),
         Command::Version(args) => version::run(&args),
         Command::Completion(args) => completion::run(&args),
         Command::Retire(args) => retire::run(&args),

@@ -71,21 +71,21 @@ pub struct AdoptArgs {
     /// State of a previous signer: its state folder, its `signatures.log`, a `priv_validator_state.json`, or the state
     /// file of tmkms or horcrux; repeatable
     #[arg(long, value_name = "PATH")]
-    pub(super) state: Vec<PathBuf>,
+    state: Vec<PathBuf>,
     /// The chain's latest height (or slot), verified by you after the previous signer has stopped; the window of reserved heights is added to it
     #[arg(long, value_name = "HEIGHT")]
-    pub(super) head: Option<u64>,
+    head: Option<u64>,
     /// Instead of --head, for a validator that was in no group: a height that none of its signatures is above. `mainstay status`
     /// shows it once the validator's pod is gone
     #[arg(long, value_name = "HEIGHT", conflicts_with_all = ["head", "epoch", "pod"])]
-    pub(super) last_signed: Option<u64>,
+    last_signed: Option<u64>,
     /// The highest signing term that any signer, log or operator knows of; required if there is a record (`kubectl get sid`)
     #[arg(long = "term", value_name = "TERM")]
     epoch: Option<i64>,
     /// The active signer's pod, if you confirm that it has stopped for good: the floor then follows from its state
     /// and not from its reserved heights
     #[arg(long, value_name = "UID")]
-    pub(super) pod: Option<String>,
+    pod: Option<String>,
     /// Your confirmation that no process with this key runs anywhere, and how you know; it is stored with your name
     #[arg(long = "assert", value_name = "TEXT")]
     assertion: String,
@@ -133,27 +133,7 @@ pub enum OrderCommand<'a> {
     Release(&'a ReleaseArgs),
 }
 
-/// `mainstay init`.
-pub fn init(args: &InitArgs) -> Result<ExitCode, CliError> {
-    run(&OrderCommand::Init(args))
-}
-
-/// `mainstay adopt`.
-pub fn adopt(args: &AdoptArgs) -> Result<ExitCode, CliError> {
-    run(&OrderCommand::Adopt(args))
-}
-
-/// `mainstay failover`.
-pub fn failover(args: &FailoverArgs) -> Result<ExitCode, CliError> {
-    run(&OrderCommand::Failover(args))
-}
-
-/// `mainstay release`.
-pub fn release(args: &ReleaseArgs) -> Result<ExitCode, CliError> {
-    run(&OrderCommand::Release(args))
-}
-
-fn run(what: &OrderCommand<'_>) -> Result<ExitCode, CliError> {
+pub fn run(what: &OrderCommand<'_>) -> Result<ExitCode, CliError> {
     // A closed stdout is no error: the order was created.
     let say = |text: &str| drop(print(text));
     block_on(async {

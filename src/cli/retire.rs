@@ -7,7 +7,7 @@ mod groups;
 
 use std::{collections::BTreeSet, process::ExitCode, time::Duration};
 
-use kube::{Api, Client, api::ListParams};
+use kube::{Api, Client, ResourceExt, api::ListParams};
 use mainstay_core::{
     plan::{Step, ledger, ownership},
     remediation::{End, Entry},
@@ -172,7 +172,7 @@ pub async fn end_alerts(client: &Client, installation: &str, shards: &[String], 
 async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Result<(), cluster::Failed> {
     // The operator process may still write; after a conflict the object is read again.
     for _ in 0..5 {
-        let phase = object.status.as_ref().map_or_default(|status| status.phase);
+        let phase = object.phase();
         if !phase.is_final() {
             let entry = Entry {
                 stage: None,
@@ -190,10 +190,8 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
             match journal::write_status(client, &object, status).await {
                 Ok(written) => object = written,
                 Err(cluster::Failed { outcome: cluster::Outcome::Moved(_), .. }) => {
-                    let (namespace, name) = (object.metadata.namespace.clone(), object.metadata.name.clone());
-                    let found =
-                        journal::get(client, &namespace.unwrap_or_default(), &name.unwrap_or_default()).await?;
-                    match found {
+                    let namespace = object.namespace().unwrap_or_default();
+                    match journal::get(client, &namespace, &object.name_any()).await? {
                         Some(live) => object = live,
                         None => return Ok(()),
                     }

@@ -4,6 +4,7 @@ use std::{path::PathBuf, process::ExitCode};
 
 use mainstay_core::plan::steps::Right;
 use mainstay_operator::controller::{Options, Shards, run as operate};
+use mainstay_signer::arbiter::read_kubeconfig;
 
 use super::terminal::{CliError, block_on, log};
 
@@ -87,13 +88,10 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
     }
     // Unique per process, not only per pod: a restarted container must not take over the lease of its predecessor.
     let identity = format!("{}_{}", args.identity, std::process::id());
-    let arbiter = args
-        .arbiter
-        .as_deref()
-        .map(|path| block_on(mainstay_signer::arbiter::read_kubeconfig(path)))
-        .transpose()?
-        .transpose()
-        .map_err(|error| error.to_string())?;
+    let arbiter = match &args.arbiter {
+        Some(path) => Some(block_on(read_kubeconfig(path))?.map_err(|error| error.to_string())?),
+        None => None,
+    };
     let options = Options {
         site: args.site.zip(arbiter),
         config: args.config,

@@ -85,19 +85,22 @@ pub fn run(args: Args) -> Result<ExitCode, CliError> {
     // One thread: the node sends one request at a time, and every thread costs memory.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     mainstay_net::tls::install();
+    // For all but the remote signer: their shortest permission to sign assumes this interval.
+    let member = args.member(PAUSE);
     if args.keymanager.keymanager.is_some() {
-        runtime.block_on(key_supervisor::run(args.keymanager()?))?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    if args.solana.solana.is_some() {
-        runtime.block_on(identity_supervisor::run(args.solana()?))?;
-        return Ok(ExitCode::SUCCESS);
-    }
-    if args.command.is_empty() {
+        let state = args.lasting()?;
+        runtime.block_on(key_supervisor::run(args.keymanager.options(member, state)))?;
+    } else if args.solana.solana.is_some() {
+        let state = args.lasting()?;
+        runtime.block_on(identity_supervisor::run(args.solana.options(member, state)))?;
+    } else if args.command.is_empty() {
         runtime.block_on(process::run(args.signer()?))?;
-        return Ok(ExitCode::SUCCESS);
+    } else {
+        let key = args.key_from.zip(args.key_to).map(|(from, to)| Placement { from, to });
+        let options = supervisor::Options { member, command: args.command, key, grace: args.grace * 1_000 };
+        return Ok(ExitCode::from(runtime.block_on(supervisor::run(options))?));
     }
-    Ok(ExitCode::from(runtime.block_on(supervisor::run(args.launcher()))?))
+    Ok(ExitCode::SUCCESS)
 }
 
 impl Args {
@@ -131,25 +134,5 @@ impl Args {
             return Err(SignerError::State { path: state, error });
         }
         Ok(state)
-    }
-
-    fn keymanager(self) -> Result<key_supervisor::Options, SignerError> {
-        // The shortest permission to sign assumes this interval.
-        let (member, state) = (self.member(PAUSE), self.lasting()?);
-        Ok(self.keymanager.options(member, state))
-    }
-
-    fn solana(self) -> Result<identity_supervisor::Options, SignerError> {
-        let (member, state) = (self.member(PAUSE), self.lasting()?);
-        Ok(self.solana.options(member, state))
-    }
-
-    fn launcher(self) -> supervisor::Options {
-        supervisor::Options {
-            member: self.member(PAUSE),
-            command: self.command,
-            key: self.key_from.zip(self.key_to).map(|(from, to)| Placement { from, to }),
-            grace: self.grace * 1_000,
-        }
     }
 }

@@ -17,6 +17,7 @@ use serde_json::json;
 use super::{
     api_server::{self, ClusterChoice, complain},
     failure::has_code,
+    namespaces::scope_api,
     program,
     terminal::{CliError, block_on, print},
 };
@@ -36,27 +37,13 @@ pub struct Scope {
 pub struct StopArgs {
     /// Why; shown in the status of every policy
     #[arg(long)]
-    why: String,
+    pub(super) why: String,
     #[command(flatten)]
-    scope: Scope,
+    pub(super) scope: Scope,
 }
 
-#[derive(Debug, clap::Args)]
-pub struct ResumeArgs {
-    #[command(flatten)]
-    scope: Scope,
-}
-
-pub fn run_stop(args: &StopArgs) -> Result<ExitCode, CliError> {
-    run(&args.scope, Some(&args.why))
-}
-
-pub fn run_resume(args: &ResumeArgs) -> Result<ExitCode, CliError> {
-    run(&args.scope, None)
-}
-
-/// Exit code 0: all installations were changed; 2: at least one was not.
-fn run(scope: &Scope, why: Option<&str>) -> Result<ExitCode, CliError> {
+/// `why`: `None` to resume. Exit code 0: all installations were changed; 2: at least one was not.
+pub fn run(scope: &Scope, why: Option<&str>) -> Result<ExitCode, CliError> {
     let wanted = wanted(scope, env::var("MAINSTAY_INSTALLATION").ok().as_deref())?;
     let all = block_on(set(wanted, why))??;
     Ok(if all { ExitCode::SUCCESS } else { ExitCode::from(2) })
@@ -132,9 +119,11 @@ async fn set(wanted: Wanted, why: Option<&str>) -> Result<bool, CliError> {
         Wanted::Namespace(Some(namespace)) => find(&cluster.client, Some(&namespace), why).await?,
         Wanted::Namespace(None) => find_nearest(&cluster.client, &cluster.namespace, why).await?,
     };
-    let reached = join_all(found.iter().map(|installation| installation.set(&cluster.client, why))).await;
+    // Each reports at once, without waiting for the others.
+    let set_one = async |of: &Installation| of.set(&cluster.client, why).await.inspect_err(|text| complain(text));
+    let reached = join_all(found.iter().map(set_one)).await;
     complain(&format!("the cluster is {}", cluster.url));
-    Ok(reached.into_iter().all(|reached| reached))
+    Ok(reached.iter().all(Result::is_ok))
 }
 
 /// Those of the context's namespace, or else the only one of the cluster.
@@ -169,10 +158,8 @@ async fn find(
     namespace: Option<&str>,
     why: Option<&str>,
 ) -> Result<Vec<Installation>, StopError> {
-    let (maps, place) = match namespace {
-        Some(namespace) => (Api::<ConfigMap>::namespaced(client.clone(), namespace), format!("-n {namespace}")),
-        None => (Api::all(client.clone()), "-A".to_owned()),
-    };
+    let maps = scope_api::<ConfigMap>(client, namespace);
+    let place = namespace.map_or_else(|| "-A".into(), |namespace| format!("-n {namespace}"));
     let listed = maps.list_metadata(&ListParams::default().labels(SELECTOR)).await;
     let listed = listed.map_err(|error| StopError::Find(error, kubectl_by_label(&place, why)))?;
     let installation = |map: &_| {
@@ -188,9 +175,8 @@ async fn find(
 }
 
 impl Installation {
-    /// Prints the result at once, without waiting for the other installations. A closed stdout does not keep them from being
-    /// stopped.
-    async fn set(&self, client: &Client, why: Option<&str>) -> bool {
+    /// Prints its success. A closed stdout does not keep the other installations from being stopped.
+    async fn set(&self, client: &Client, why: Option<&str>) -> Result<(), String> {
         let Self { namespace, name } = self;
         let map = format!("{name}{SUFFIX}");
         let patch = json!({"metadata": {"annotations": {STOP_ANNOTATION: why}}});
@@ -217,31 +203,26 @@ impl Installation {
         };
         match join(maps.patch_metadata(&map, &params, &patch), on_lease).await {
             (Ok(_), Err(reason)) if why.is_none() => {
-                complain(&format!("{namespace}/{name}: {not_done}, by its Lease: {reason}"));
-                return false;
+                Err(format!("{namespace}/{name}: {not_done}, by its Lease: {reason}"))
             }
             (Ok(_), on_lease) => {
                 drop(print(&format!("{namespace}/{name}: {done}\n")));
                 if let Err(reason) = on_lease {
                     complain(&format!("a tool that replaces the ConfigMap {map} would end the stop: {reason}"));
                 }
+                Ok(())
             }
-            (Err(kube::Error::Api(status)), _) if status.is_not_found() => {
-                complain(&format!(
-                    "{namespace}/{name}: there is no ConfigMap {map}. Either no installation has this name (list them: \
-                     kubectl get configmap -A -l {SELECTOR}), or its ConfigMap was deleted, and then it touches no pod \
-                     until `helm upgrade` restores it"
-                ));
-                return false;
-            }
+            (Err(kube::Error::Api(status)), _) if status.is_not_found() => Err(format!(
+                "{namespace}/{name}: there is no ConfigMap {map}. Either no installation has this name (list them: \
+                 kubectl get configmap -A -l {SELECTOR}), or its ConfigMap was deleted, and then it touches no pod \
+                 until `helm upgrade` restores it"
+            )),
             (Err(error), _) => {
                 let (reason, by_hand) =
                     (api_server::reason(&error), kubectl(&format!("-n {namespace}"), &map, why));
-                complain(&format!("{namespace}/{name}: {not_done}: {reason}\nwith kubectl: {by_hand}"));
-                return false;
+                Err(format!("{namespace}/{name}: {not_done}: {reason}\nwith kubectl: {by_hand}"))
             }
         }
-        true
     }
 }
 

@@ -29,6 +29,7 @@ const MOST_BYTES: usize = 16 << 20;
 /// After so many failed port forwards without one that works, no further one is tried: each may take ten seconds.
 const MOST_FAILURES: u32 = 16;
 
+#[derive(Default)]
 pub struct Connections {
     /// `None`: directly.
     api_server: Option<Client>,
@@ -39,12 +40,7 @@ pub struct Connections {
 
 impl Connections {
     pub fn new(api_server: Option<Client>) -> Self {
-        Self {
-            api_server,
-            has_worked: Cell::new(false),
-            failures: Cell::new(0),
-            first_failure: RefCell::new(None),
-        }
+        Self { api_server, ..Self::default() }
     }
 
     pub fn into_failure(self) -> Option<String> {

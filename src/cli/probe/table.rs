@@ -11,13 +11,8 @@ use serde_json::{Value as Json, json};
 
 use super::Subject;
 
-struct Row {
-    signal: Signal,
-    reading: Reading,
-}
-
 /// Every signal that the source reports or that is derived over time, in the order of the catalogue.
-fn rows(poll: &Poll, state: &LatestValues, now: Mono) -> Vec<Row> {
+fn rows(poll: &Poll, state: &LatestValues, now: Mono) -> Vec<(Signal, Reading)> {
     let reported = poll.values.iter().map(|(signal, _)| *signal);
     let with_head = poll.values.iter().any(|(signal, _)| *signal == Signal::Head);
     let derived = [Signal::HeadAge, Signal::SyncRate].into_iter().filter(|_| with_head);
@@ -25,7 +20,7 @@ fn rows(poll: &Poll, state: &LatestValues, now: Mono) -> Vec<Row> {
     signals.sort_unstable();
     // There is no other node to confirm that the network works, so a failed poll counts as it is.
     let view = NetworkView { witness_at: Some(now), witness_within: u64::MAX, ..NetworkView::default() };
-    let read = |signal| Row { signal, reading: mainstay_core::health::read(signal, state, &view, now) };
+    let read = |signal| (signal, mainstay_core::health::read(signal, state, &view, now));
     signals.into_iter().map(read).collect()
 }
 
@@ -50,7 +45,7 @@ pub fn table(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono) ->
         let _ = writeln!(text, "planned upgrade: {}", planned.unwrap_or_else(|| "none".into()));
     }
     let _ = writeln!(text, "\n{:<20} {:>24} {:<7} {:>6}  why not", "signal", "value", "unit", "age");
-    for Row { signal, reading } in rows(poll, state, now) {
+    for (signal, reading) in rows(poll, state, now) {
         let (value, age, why) = match &reading {
             Reading::Known(sample) => {
                 let age = format!("{:.1} s", millis(now.since(sample.observed_at)));
@@ -79,7 +74,7 @@ fn describe_silence(poll: &Poll) -> &'static str {
 }
 
 pub fn json(subject: &Subject, poll: &Poll, state: &LatestValues, now: Mono, wall: Wall) -> Json {
-    let signals = rows(poll, state, now).into_iter().map(|Row { signal, reading }| {
+    let signals = rows(poll, state, now).into_iter().map(|(signal, reading)| {
         let mut reported = json!({"unit": signal.unit().symbol()});
         match reading {
             Reading::Known(sample) => {
