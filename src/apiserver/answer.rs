@@ -4,11 +4,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{Cluster, Done, Patch},
+    cluster::{Cluster, Done, Patch, Place},
     discovery, evict,
     moment::{Moment, seconds},
     refusal::Refusal,
-    request::{Place, Request},
+    request::Request,
     store::{Key, Object},
     table::{Form, metadata, table},
     watch::Watch,
@@ -28,10 +28,12 @@ struct List<'a> {
     items: Vec<&'a Value>,
 }
 
+fn encode(body: &impl Serialize) -> Result<String, Refusal> {
+    serde_json::to_string(body).map_err(|error| Refusal::new(500, "InternalError", error.to_string()))
+}
+
 fn text(code: u16, body: &impl Serialize) -> Result<Reply, Refusal> {
-    let body =
-        serde_json::to_string(body).map_err(|error| Refusal::new(500, "InternalError", error.to_string()))?;
-    Ok(Reply::Text { code, body, warnings: Vec::new() })
+    Ok(Reply::Text { code, body: encode(body)?, warnings: Vec::new() })
 }
 
 /// Processes a request. A list shows the state before the last `stale` changes.
@@ -52,12 +54,15 @@ pub(super) fn answer(
     }
     let place = Place::of(&cluster.kinds, &path)?;
     let how = request.how()?;
+    let changed = |done: Done| {
+        let body = encode(&request.form().render(&place.kind, &done.object, true, moment.now))?;
+        Ok(Reply::Text { code: if done.created { 201 } else { 200 }, body, warnings: done.warnings })
+    };
     match (request.method.as_str(), place.name.is_empty(), place.part.as_str()) {
         ("GET", true, _) if request.is("watch") => Ok(Reply::Watch(Watch::begin(cluster, &place, request)?)),
         ("GET", true, _) => list(cluster, &place, request, moment, stale),
         ("POST", true, _) => {
-            let done = cluster.create(&place.kind, &place.namespace, request.object()?, &how, moment)?;
-            changed(&place, request, done, moment)
+            changed(cluster.create(&place.kind, &place.namespace, request.object()?, &how, moment)?)
         }
         ("DELETE", true, _) => {
             let selection = request.selection(&place.kind)?;
@@ -66,21 +71,21 @@ pub(super) fn answer(
                 found.filter(|(_, object)| selection.matches(object)).map(|(key, _)| key.clone()).collect();
             let options = request.object()?;
             for Key { namespace, name, .. } in found {
-                cluster.delete(&super::cluster::At { namespace, name, ..place.at() }, &options, &how, moment)?;
+                cluster.delete(&Place::new(&place.kind, &namespace, &name), &options, &how, moment)?;
             }
             text(200, &json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success"}))
         }
-        ("GET", _, "" | "status") => one(&place, request, cluster.get(&place.at())?, 200, moment),
-        ("PUT", _, "" | "status" | "finalize") => {
-            changed(&place, request, cluster.replace(&place.at(), request.object()?, &how)?, moment)
+        ("GET", _, "" | "status") => {
+            text(200, &request.form().render(&place.kind, cluster.get(&place)?, true, moment.now))
         }
+        ("PUT", _, "" | "status" | "finalize") => changed(cluster.replace(&place, request.object()?, &how)?),
         ("PATCH", _, "" | "status" | "resize" | "ephemeralcontainers") => {
-            changed(&place, request, cluster.patch(&place.at(), &request.patch()?, &how, moment)?, moment)
+            changed(cluster.patch(&place, &request.patch()?, &how, moment)?)
         }
         ("DELETE", _, "") => {
-            let done = cluster.delete(&place.at(), &request.object()?, &how, moment)?;
+            let done = cluster.delete(&place, &request.object()?, &how, moment)?;
             if !done.deleted {
-                return one(&place, request, &done.object, 200, moment);
+                return changed(done);
             }
             let details = json!({"name": place.name, "group": place.kind.group, "kind": place.kind.plural,
                 "uid": done.object["metadata"]["uid"]});
@@ -88,13 +93,13 @@ pub(super) fn answer(
             text(200, &status)
         }
         ("GET", _, "log") => {
-            let log = cluster.get(&place.at())?["metadata"]["uid"].as_str().and_then(|uid| cluster.logs.get(uid));
+            let log = cluster.get(&place)?["metadata"]["uid"].as_str().and_then(|uid| cluster.logs.get(uid));
             Ok(Reply::Text { code: 200, body: log.cloned().unwrap_or_default(), warnings: Vec::new() })
         }
         ("POST", _, "eviction") => {
             let eviction = request.object()?;
-            evict::check(cluster, &place.at())?;
-            cluster.delete(&place.at(), &eviction["deleteOptions"], &how, moment)?;
+            evict::check(cluster, &place)?;
+            cluster.delete(&place, &eviction["deleteOptions"], &how, moment)?;
             text(
                 201,
                 &json!({"kind": "Status", "apiVersion": "v1", "metadata": {}, "status": "Success", "code": 201}),
@@ -111,34 +116,15 @@ pub(super) fn answer(
             if method != "GET" {
                 let replicas = &request.object()?["spec"]["replicas"];
                 let scaled = Patch::Merge(json!({"spec": {"replicas": replicas}}));
-                cluster.patch(&place.at(), &scaled, &how, moment)?;
+                cluster.patch(&place, &scaled, &how, moment)?;
             }
-            text(200, &scale(cluster.get(&place.at())?))
+            text(200, &scale(cluster.get(&place)?))
         }
         _ => Err(Refusal::new(
             405,
             "MethodNotAllowed",
             "the server does not allow this method on the requested resource",
         )),
-    }
-}
-
-fn changed(place: &Place, request: &Request, done: Done, moment: Moment) -> Result<Reply, Refusal> {
-    let code = if done.created { 201 } else { 200 };
-    match one(place, request, &done.object, code, moment)? {
-        Reply::Text { code, body, .. } => Ok(Reply::Text { code, body, warnings: done.warnings }),
-        watch @ Reply::Watch(_) => Ok(watch),
-    }
-}
-
-fn one(place: &Place, request: &Request, object: &Object, code: u16, moment: Moment) -> Result<Reply, Refusal> {
-    match request.form() {
-        Form::Whole => text(code, &**object),
-        Form::Metadata => text(code, &metadata(object)),
-        Form::Table => {
-            let version = json!({"resourceVersion": object["metadata"]["resourceVersion"]});
-            text(code, &table(&place.kind, [&**object].into_iter(), (&version, true), moment.now))
-        }
     }
 }
 

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::{
     apply::{self, Applier},
     events,
+    fields::text,
     kinds::{DEFINITIONS, Kind, Kinds, NAMESPACES, PODS},
     merge::{Shape, lay},
     moment::{Moment, seconds, suffix, uid},
@@ -33,13 +34,16 @@ pub(super) struct How {
     pub force: bool,
 }
 
-/// An object, or the status of one.
+/// A collection, an object or a subresource.
 #[derive(Clone, Debug)]
-pub(super) struct At {
+pub(super) struct Place {
     pub kind: Arc<Kind>,
+    /// Empty for all namespaces, and for cluster-scoped kinds.
     pub namespace: String,
+    /// Empty for the whole collection.
     pub name: String,
-    pub status: bool,
+    /// `status`, `scale`, `eviction`; empty for the object itself.
+    pub part: String,
 }
 
 /// A change to an object.
@@ -82,15 +86,25 @@ const FIXED: [&str; 9] = [
     "selfLink",
 ];
 
-impl At {
-    pub fn key(&self) -> Key {
-        let (resource, namespace, name) =
-            (Arc::clone(&self.kind.resource), self.namespace.clone(), self.name.clone());
-        Key { resource, namespace, name }
+impl Place {
+    pub fn new(kind: &Arc<Kind>, namespace: &str, name: &str) -> Self {
+        Self { kind: Arc::clone(kind), namespace: namespace.into(), name: name.into(), part: String::new() }
     }
 
-    fn not_found(&self) -> Refusal {
-        Refusal::not_found(&self.kind, &self.name)
+    pub fn of_object(kind: &Arc<Kind>, object: &Value) -> Self {
+        Self::new(kind, text(&object["metadata"]["namespace"]), text(&object["metadata"]["name"]))
+    }
+
+    fn is_status(&self) -> bool {
+        self.part == "status"
+    }
+
+    fn key(&self) -> Key {
+        Key {
+            resource: Arc::clone(&self.kind.resource),
+            namespace: self.namespace.clone(),
+            name: self.name.clone(),
+        }
     }
 }
 
@@ -109,8 +123,8 @@ impl Cluster {
         cluster
     }
 
-    pub(super) fn get(&self, at: &At) -> Result<&Object, Refusal> {
-        self.store.get(&at.key()).ok_or_else(|| at.not_found())
+    pub(super) fn get(&self, at: &Place) -> Result<&Object, Refusal> {
+        self.store.get(&at.key()).ok_or_else(|| Refusal::not_found(&at.kind, &at.name))
     }
 
     pub(super) fn create(
@@ -133,13 +147,13 @@ impl Cluster {
             };
             metadata["name"] = json!(format!("{start}{}", suffix(moment.random)));
         }
-        let name = metadata["name"].as_str().unwrap_or_default().to_owned();
+        let name = text(&metadata["name"]).to_owned();
         if !kind.resource.ends_with("rbac.authorization.k8s.io") && !is_name(&name) {
             let says = "Invalid value: a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, \
                         '-' or '.', and must start and end with an alphanumeric character";
             return Err(Refusal::invalid(kind, &name, &[("metadata.name".into(), says.into())]));
         }
-        let at = At { kind: Arc::clone(kind), namespace: namespace.to_owned(), name, status: false };
+        let at = Place::new(kind, namespace, &name);
         self.lives(&at.namespace)?;
         if self.store.get(&at.key()).is_some() {
             return Err(Refusal::exists(kind, &at.name));
@@ -168,7 +182,7 @@ impl Cluster {
         Ok(Done { object, created: true, deleted: false, warnings })
     }
 
-    pub(super) fn replace(&mut self, at: &At, mut object: Value, how: &How) -> Result<Done, Refusal> {
+    pub(super) fn replace(&mut self, at: &Place, mut object: Value, how: &How) -> Result<Done, Refusal> {
         identify(&at.kind, &at.namespace, &mut object)?;
         let before = Arc::clone(self.get(at)?);
         if at.kind.definition.is_some() && !object["metadata"]["resourceVersion"].is_string() {
@@ -178,21 +192,21 @@ impl Cluster {
         self.update(at, &before, object, how)
     }
 
-    pub(super) fn patch(&mut self, at: &At, patch: &Patch, how: &How, moment: Moment) -> Result<Done, Refusal> {
-        let schema = at.kind.definition.as_ref().map(super::definition::Definition::schema);
+    pub(super) fn patch(&mut self, at: &Place, patch: &Patch, how: &How, moment: Moment) -> Result<Done, Refusal> {
+        let schema = at.kind.definition.as_ref().map(|definition| &definition.schema);
         let shape = schema.map_or(Shape::BuiltIn, Shape::Custom);
         let now = seconds(moment.now);
-        let by = Applier { manager: &how.manager, status: at.status, force: how.force, now: &now };
+        let by = Applier { manager: &how.manager, status: at.is_status(), force: how.force, now: &now };
         let conflicts = |conflicts: Vec<String>| {
             let message = format!("Apply failed with {} conflicts: {}", conflicts.len(), conflicts.join("; "));
             Refusal::new(409, "Conflict", message)
         };
         let before = match (self.get(at), patch) {
             (Ok(before), _) => Arc::clone(before),
-            (Err(_), Patch::Apply(config)) if !at.status => {
+            (Err(_), Patch::Apply(config)) if !at.is_status() => {
                 let mut object = json!({"apiVersion": at.kind.api_version(), "metadata": {"name": at.name}});
                 apply::apply(&mut object, config, by, shape).map_err(conflicts)?;
-                return self.create(&Arc::clone(&at.kind), &at.namespace, object, how, moment);
+                return self.create(&at.kind, &at.namespace, object, how, moment);
             }
             (Err(refusal), _) => return Err(refusal),
         };
@@ -217,12 +231,12 @@ impl Cluster {
         self.update(at, &before, next, how)
     }
 
-    fn update(&mut self, at: &At, before: &Object, mut next: Value, how: &How) -> Result<Done, Refusal> {
+    fn update(&mut self, at: &Place, before: &Object, mut next: Value, how: &How) -> Result<Done, Refusal> {
         check(at, before, &next["metadata"])?;
         for field in FIXED {
             copy(&before["metadata"], &mut next["metadata"], field);
         }
-        if at.status {
+        if at.is_status() {
             let wanted = std::mem::replace(&mut next, (**before).clone());
             copy(&wanted, &mut next, "status");
             copy(&wanted["metadata"], &mut next["metadata"], "managedFields");
@@ -230,7 +244,7 @@ impl Cluster {
             copy(before, &mut next, "status");
         }
         let warnings = accept(at, &mut next, Some(before), how.unknown)?;
-        if !at.status && has_changed(before, &next) && next["metadata"]["generation"].is_number() {
+        if !at.is_status() && has_changed(before, &next) && next["metadata"]["generation"].is_number() {
             next["metadata"]["generation"] = json!(next["metadata"]["generation"].as_i64().unwrap_or(0) + 1);
         }
         let done = |object, deleted| Ok(Done { object, created: false, deleted, warnings });
@@ -248,7 +262,13 @@ impl Cluster {
     }
 
     /// `options`: the `DeleteOptions` of the request.
-    pub(super) fn delete(&mut self, at: &At, options: &Value, how: &How, moment: Moment) -> Result<Done, Refusal> {
+    pub(super) fn delete(
+        &mut self,
+        at: &Place,
+        options: &Value,
+        how: &How,
+        moment: Moment,
+    ) -> Result<Done, Refusal> {
         let before = Arc::clone(self.get(at)?);
         check(at, &before, &options["preconditions"])?;
         // Only a kubelet can stop running containers.
@@ -274,7 +294,7 @@ impl Cluster {
         done(if same { before } else { self.put(at, next) }, false)
     }
 
-    pub(super) fn put(&mut self, at: &At, object: Value) -> Object {
+    pub(super) fn put(&mut self, at: &Place, object: Value) -> Object {
         if at.kind.is(DEFINITIONS) {
             self.kinds.define(&object);
         }
@@ -285,7 +305,7 @@ impl Cluster {
     }
 
     /// Removes an object despite its finalizers.
-    pub(super) fn remove(&mut self, at: &At) -> Option<Object> {
+    pub(super) fn remove(&mut self, at: &Place) -> Option<Object> {
         let removed = self.store.remove(&at.key())?;
         if at.kind.is(DEFINITIONS)
             && let Some(kind) = self.kinds.remove(&removed)
@@ -303,9 +323,7 @@ impl Cluster {
         let Some(kind) = self.kinds.find("", "v1", NAMESPACES).filter(|_| !namespace.is_empty()) else {
             return Ok(());
         };
-        let (kind, name) = (Arc::clone(kind), namespace.to_owned());
-        let found = self.get(&At { kind: Arc::clone(&kind), namespace: String::new(), name, status: false })?;
-        if found["metadata"]["deletionTimestamp"].is_null() {
+        if self.get(&Place::new(kind, "", namespace))?["metadata"]["deletionTimestamp"].is_null() {
             return Ok(());
         }
         let why = format!("unable to create new content in namespace {namespace} because it is being terminated");

@@ -1,18 +1,18 @@
 //! PURE. Custom resource definitions: schema, rules and columns.
 
-use std::sync::OnceLock;
+use std::sync::{Arc, OnceLock};
 
-use kube::core::cel::apply_defaults;
+use kube::core::cel::{CompiledSchema, apply_defaults, validate_compiled};
 use serde_json::{Map, Value, json};
 
-use super::{rules::Rules, schema};
+use super::{rules, schema};
 
 /// One version of a definition.
 #[derive(Debug)]
 pub struct Definition {
-    schema: Value,
+    pub(super) schema: Value,
     /// Compiled at their first use, because most kinds are never written.
-    rules: OnceLock<Rules>,
+    rules: OnceLock<Arc<CompiledSchema>>,
     /// JSON pointers to the outermost fields that have rules.
     ruled_fields: Vec<String>,
     /// `additionalPrinterColumns`.
@@ -63,14 +63,11 @@ impl Definition {
         let blocked = errors.iter().any(|error| error.blocks_rules);
         let mut problems: Vec<_> = errors.into_iter().map(|error| (error.path, error.message)).collect();
         if !blocked && needs_rules {
-            let rules = self.rules.get_or_init(|| Rules::new(&self.schema));
-            problems.extend(rules.broken(&without_nulls(object), before));
+            let rules = self.rules.get_or_init(|| rules::compile(&self.schema));
+            let broken = validate_compiled(rules, &without_nulls(object), before).err().into_iter().flatten();
+            problems.extend(broken.map(|error| (error.field_path, error.message)));
         }
         problems
-    }
-
-    pub(super) fn schema(&self) -> &Value {
-        &self.schema
     }
 
     /// Removes unknown fields, adds defaults, and returns the paths of the removed fields.
@@ -132,7 +129,7 @@ fn prune_fields(schema: &Value, fields: &mut Map<String, Value>, path: &str, unk
     let keeps_all = schema["x-kubernetes-preserve-unknown-fields"] == true;
     let others = Some(&schema["additionalProperties"]).filter(|others| others.is_object());
     fields.retain(|name, value| {
-        let place = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+        let place = schema::join(path, name);
         let Some(known) = schema["properties"].get(name).or(others) else {
             if !keeps_all {
                 unknown.push(place);

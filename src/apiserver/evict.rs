@@ -5,16 +5,17 @@
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{At, Cluster},
+    cluster::{Cluster, Place},
+    fields::{is_ending, says, text},
     refusal::Refusal,
     select::selects,
 };
 
 /// Refuses an eviction that a disruption budget does not allow.
-pub(super) fn check(cluster: &Cluster, at: &At) -> Result<(), Refusal> {
+pub(super) fn check(cluster: &Cluster, at: &Place) -> Result<(), Refusal> {
     let pod = cluster.get(at)?;
     // A pod that is not running, or is being deleted, is not protected by a budget.
-    if pod["metadata"]["deletionTimestamp"].is_string() || pod["status"]["phase"] != "Running" {
+    if is_ending(pod) || pod["status"]["phase"] != "Running" {
         return Ok(());
     }
     let budgets = "poddisruptionbudgets.policy".into();
@@ -26,25 +27,23 @@ pub(super) fn check(cluster: &Cluster, at: &At) -> Result<(), Refusal> {
             "This pod has more than one PodDisruptionBudget, which the eviction subresource does not support.";
         return Err(Refusal::new(500, "InternalError", message));
     }
-    let pods: Vec<_> = cluster.store.list(&at.kind.resource, &at.namespace).map(|(_, pod)| pod).collect();
-    let selected: Vec<_> = pods.into_iter().filter(|pod| selects(&budget["spec"]["selector"], pod)).collect();
+    let pods = cluster.store.list(&at.kind.resource, &at.namespace).map(|(_, pod)| pod);
+    let selected: Vec<_> = pods.filter(|pod| selects(&budget["spec"]["selector"], pod)).collect();
     let healthy = selected.iter().filter(|pod| is_healthy(pod)).count();
     let needed = needed(&budget["spec"], selected.len());
     // The eviction of an unhealthy pod does not reduce the number of healthy ones.
     if healthy > needed || (healthy == needed && !is_healthy(pod)) {
         return Ok(());
     }
-    let name = budget["metadata"]["name"].as_str().unwrap_or_default();
-    let says = format!("The disruption budget {name} needs {needed} healthy pods and has {healthy} currently");
+    let name = text(&budget["metadata"]["name"]);
+    let cause = format!("The disruption budget {name} needs {needed} healthy pods and has {healthy} currently");
     let message = "Cannot evict pod as it would violate the pod's disruption budget.";
     Err(Refusal::new(429, "TooManyRequests", message)
-        .with(json!({"causes": [{"reason": "DisruptionBudget", "message": says}]})))
+        .with(json!({"causes": [{"reason": "DisruptionBudget", "message": cause}]})))
 }
 
 fn is_healthy(pod: &Value) -> bool {
-    let conditions = pod["status"]["conditions"].as_array().into_iter().flatten();
-    let ready = conditions.into_iter().any(|of| of["type"] == "Ready" && of["status"] == "True");
-    ready && pod["metadata"]["deletionTimestamp"].is_null()
+    says(pod, "Ready") && pod["metadata"]["deletionTimestamp"].is_null()
 }
 
 /// How many of `all` pods must stay healthy. Percentages are rounded up for both fields.

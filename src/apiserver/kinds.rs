@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use serde_json::{Value, json};
 
-use super::definition::Definition;
+use super::{definition::Definition, fields::items_of, refusal::Refusal};
 
 #[derive(Debug)]
 pub struct Kind {
@@ -94,7 +94,7 @@ impl Kind {
         let version = spec["versions"].as_array()?.iter().find(|version| version["served"] == true)?;
         let text = |value: &Value| value.as_str().map(str::to_owned);
         let (group, plural, kind) = (text(&spec["group"])?, text(&names["plural"])?, text(&names["kind"])?);
-        let texts = |value: &Value| value.as_array().into_iter().flatten().filter_map(text).collect();
+        let texts = |value: &Value| items_of(value).filter_map(text).collect();
         Some(Self {
             categories: texts(&names["categories"]),
             resource: resource(&group, &plural),
@@ -157,24 +157,16 @@ pub(super) struct Kinds(BTreeMap<(String, String), Arc<Kind>>);
 
 impl Kinds {
     pub fn new() -> Self {
-        let mut kinds = Self(BTreeMap::new());
-        for row in BUILT_IN {
-            drop(kinds.add(Kind::built_in(row)));
-        }
-        kinds
+        Self(BUILT_IN.iter().map(|row| Self::entry(Kind::built_in(row))).collect())
     }
 
-    fn add(&mut self, kind: Kind) -> Arc<Kind> {
-        let kind = Arc::new(kind);
-        self.0.insert((kind.group.clone(), kind.plural.clone()), Arc::clone(&kind));
-        kind
+    fn entry(kind: Kind) -> ((String, String), Arc<Kind>) {
+        ((kind.group.clone(), kind.plural.clone()), Arc::new(kind))
     }
 
     /// Adds or updates the kind of a definition.
     pub fn define(&mut self, crd: &Value) {
-        if let Some(kind) = Kind::custom(crd) {
-            self.add(kind);
-        }
+        self.0.extend(Kind::custom(crd).map(Self::entry));
     }
 
     pub fn remove(&mut self, crd: &Value) -> Option<Arc<Kind>> {
@@ -184,6 +176,13 @@ impl Kinds {
 
     pub fn find(&self, group: &str, version: &str, plural: &str) -> Option<&Arc<Kind>> {
         self.0.get(&(group.to_owned(), plural.to_owned())).filter(|kind| kind.version == version)
+    }
+
+    /// The kind that an object names.
+    pub fn of(&self, object: &Value) -> Result<Arc<Kind>, Refusal> {
+        let is_named =
+            |kind: &&Arc<Kind>| object["apiVersion"] == kind.api_version() && object["kind"] == *kind.name;
+        self.all().find(is_named).cloned().ok_or_else(Refusal::no_such_path)
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Arc<Kind>> {

@@ -26,6 +26,7 @@ mod discovery;
 mod events;
 mod evict;
 mod fault;
+mod fields;
 mod kinds;
 mod merge;
 mod moment;

@@ -4,7 +4,8 @@ use jiff::Timestamp;
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{At, Unknown},
+    cluster::{Place, Unknown},
+    fields::{has_finalizers, is_ending, items_of},
     kinds::{Kind, NAMESPACES},
     moment::seconds,
     refusal::Refusal,
@@ -13,13 +14,8 @@ use super::{
 /// Whether an object that is being deleted can be removed.
 pub(super) fn is_over(kind: &Kind, object: &Value) -> bool {
     let metadata = &object["metadata"];
-    let held = metadata["finalizers"].as_array().is_some_and(|held| !held.is_empty());
-    let filled =
-        kind.is(NAMESPACES) && object["spec"]["finalizers"].as_array().is_some_and(|held| !held.is_empty());
-    metadata["deletionTimestamp"].is_string()
-        && !held
-        && !filled
-        && metadata["deletionGracePeriodSeconds"].as_i64().unwrap_or(0) == 0
+    let held = has_finalizers(metadata) || (kind.is(NAMESPACES) && has_finalizers(&object["spec"]));
+    is_ending(object) && !held && metadata["deletionGracePeriodSeconds"].as_i64().unwrap_or(0) == 0
 }
 
 /// Whether anything but metadata and status differs.
@@ -33,7 +29,7 @@ pub(super) fn has_changed(before: &Value, next: &Value) -> bool {
 }
 
 /// Checks the preconditions of a request: uid and version.
-pub(super) fn check(at: &At, before: &Value, wanted: &Value) -> Result<(), Refusal> {
+pub(super) fn check(at: &Place, before: &Value, wanted: &Value) -> Result<(), Refusal> {
     let known = &before["metadata"];
     let differs =
         |field: &str| wanted[field].as_str().is_some_and(|wanted| !wanted.is_empty() && known[field] != wanted);
@@ -51,7 +47,7 @@ pub(super) fn check(at: &At, before: &Value, wanted: &Value) -> Result<(), Refus
 
 /// Adds defaults to an object, and validates it against its definition.
 pub(super) fn accept(
-    at: &At,
+    at: &Place,
     object: &mut Value,
     before: Option<&Value>,
     unknown: Unknown,
@@ -134,7 +130,7 @@ pub(super) fn is_name(name: &str) -> bool {
 /// The status of a served definition.
 pub(super) fn established(crd: &Value, now: Timestamp) -> Value {
     let condition = |kind: &str, reason: &str, message: &str| json!({"type": kind, "status": "True", "reason": reason, "message": message, "lastTransitionTime": seconds(now)});
-    let versions = crd["spec"]["versions"].as_array().into_iter().flatten();
+    let versions = items_of(&crd["spec"]["versions"]);
     let stored: Vec<_> =
         versions.filter(|version| version["storage"] == true).map(|version| &version["name"]).collect();
     json!({

@@ -1,11 +1,11 @@
 //! PURE. Parses requests.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
 
 use super::{
-    cluster::{At, How, Patch, Unknown, unsupported},
+    cluster::{How, Patch, Place, Unknown, unsupported},
     kinds::{Kind, Kinds},
     refusal::Refusal,
     select::Selection,
@@ -23,19 +23,8 @@ pub(super) struct Request {
     pub body: Vec<u8>,
 }
 
-/// The collection, object or subresource of a path.
-#[derive(Debug)]
-pub(super) struct Place {
-    pub kind: Arc<Kind>,
-    /// Empty for all namespaces, and for cluster-scoped kinds.
-    pub namespace: String,
-    /// Empty for the whole collection.
-    pub name: String,
-    /// `status`, `scale`, `eviction`; empty for the object itself.
-    pub part: String,
-}
-
 impl Place {
+    /// That of a path.
     pub fn of(kinds: &Kinds, path: &[&str]) -> Result<Self, Refusal> {
         let (group, version, rest) = match path {
             ["api", version, rest @ ..] => ("", version, rest),
@@ -61,14 +50,7 @@ impl Place {
         if misplaced {
             return Err(Refusal::no_such_path());
         }
-        let (kind, text) = (Arc::clone(kind), str::to_owned);
-        Ok(Self { kind, namespace: text(namespace), name: text(name), part: text(part) })
-    }
-
-    /// The object, or its status.
-    pub fn at(&self) -> At {
-        let (kind, status) = (Arc::clone(&self.kind), self.part == "status");
-        At { kind, namespace: self.namespace.clone(), name: self.name.clone(), status }
+        Ok(Self { part: part.into(), ..Self::new(kind, namespace, name) })
     }
 }
 

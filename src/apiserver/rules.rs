@@ -1,8 +1,8 @@
-//! Evaluates the CEL rules and the patterns of a definition as the API server does.
+//! Compiles the CEL rules and the patterns of a definition, once for each process.
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use kube::core::cel::{CompiledSchema, compile_schema, validate_compiled};
+use kube::core::cel::{CompiledSchema, compile_schema};
 use parking_lot::Mutex;
 use regex::Regex;
 use serde_json::Value;
@@ -11,20 +11,9 @@ use serde_json::Value;
 static SCHEMAS: Cache<CompiledSchema> = Cache::new();
 static PATTERNS: Cache<Option<Regex>> = Cache::new();
 
-#[derive(Debug)]
-pub struct Rules(Arc<CompiledSchema>);
-
-impl Rules {
-    /// Compiles the rules of a schema.
-    pub fn new(schema: &Value) -> Self {
-        Self(SCHEMAS.get_or_compile(&schema.to_string(), || compile_schema(schema)))
-    }
-
-    /// Path and message of every violated rule, including rules that compare with the object `before`.
-    pub fn broken(&self, object: &Value, before: Option<&Value>) -> Vec<(String, String)> {
-        let errors = validate_compiled(&self.0, object, before).err().into_iter().flatten();
-        errors.map(|error| (error.field_path, error.message)).collect()
-    }
+/// Compiles the rules of a schema.
+pub fn compile(schema: &Value) -> Arc<CompiledSchema> {
+    SCHEMAS.get_or_compile(&schema.to_string(), || compile_schema(schema))
 }
 
 /// Whether a pattern of a schema matches, by the engine that the rules use too. An invalid pattern matches nothing.

@@ -164,7 +164,7 @@ fn unknown(path: &str, name: &str, known: Option<&Map<String, Value>>) -> String
     format!("unknown field \"{path}\"{help}")
 }
 
-fn join(path: &str, name: &str) -> String {
+pub fn join(path: &str, name: &str) -> String {
     if path.is_empty() { name.to_owned() } else { format!("{path}.{name}") }
 }
 

@@ -9,7 +9,7 @@ use std::{
 
 use axum::body::{Body, Bytes, to_bytes};
 use http::{
-    HeaderMap, HeaderValue, Response,
+    HeaderName, HeaderValue, Response,
     header::{ACCEPT, CONTENT_TYPE, DATE, RETRY_AFTER, WARNING},
 };
 use hyper::{server::conn::http1, service::service_fn};
@@ -17,7 +17,6 @@ use hyper_util::rt::TokioIo;
 use jiff::{SignedDuration, Timestamp, fmt::rfc2822};
 use parking_lot::Mutex;
 use reqwest::Url;
-use serde_json::Value;
 use tokio::{
     net::{TcpListener, TcpStream},
     sync::Notify,
@@ -26,7 +25,7 @@ use tokio::{
 
 use super::{
     answer::{Reply, answer},
-    cluster::{Cluster, How, Unknown},
+    cluster::Cluster,
     fault::{Effect, Faults},
     moment::Moment,
     port_forward,
@@ -109,20 +108,6 @@ impl ApiServer {
         result
     }
 
-    /// Creates an object as `kubectl create` would.
-    pub fn create(&self, object: Value) -> Result<Object, Refusal> {
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
-        let (version, name) = (text(&object["apiVersion"]), text(&object["kind"]));
-        self.change(|cluster, moment| {
-            let found =
-                cluster.kinds.all().find(|kind| kind.api_version() == version && kind.name == name).cloned();
-            let kind = found.ok_or_else(Refusal::no_such_path)?;
-            let namespace = if kind.namespaced { text(&object["metadata"]["namespace"]) } else { String::new() };
-            let how = How { unknown: Unknown::Refuse, ..How::default() };
-            Ok(cluster.create(&kind, &namespace, object, &how, moment)?.object)
-        })
-    }
-
     /// All objects of a kind, by namespace and name.
     pub fn list(&self, group: &str, version: &str, plural: &str) -> Vec<Object> {
         let cluster = self.0.cluster.lock();
@@ -174,8 +159,8 @@ impl ApiServer {
         mut request: http::Request<Body>,
         of_client: &Faults,
     ) -> io::Result<Response<Body>> {
+        let refuse = |refusal: Refusal| respond(refusal.code, refusal.body().to_string().into(), &[]);
         if request.uri().path().ends_with("/portforward") {
-            let refuse = |refusal: Refusal| respond(refusal.code, refusal.body().to_string().into(), &[]);
             return Ok(port_forward::accept(self, &mut request).unwrap_or_else(refuse));
         }
         let (head, body) = request.into_parts();
@@ -190,7 +175,7 @@ impl ApiServer {
         let mut answer = match reply {
             Ok(Reply::Text { code, body, warnings }) => respond(code, body.into(), &warnings),
             Ok(Reply::Watch(watch)) => respond(200, self.stream(watch, &effects), &[]),
-            Err(refusal) => respond(refusal.code, refusal.body().to_string().into(), &[]),
+            Err(refusal) => refuse(refusal),
         };
         let mut ahead = 0;
         for effect in effects {
@@ -298,19 +283,16 @@ fn read(head: &http::request::Parts, body: Option<Bytes>) -> Result<Request, Ref
     let path = head.uri.path_and_query().map_or("/", http::uri::PathAndQuery::as_str);
     let url =
         Url::parse(&format!("http://localhost{path}")).map_err(|error| Refusal::bad_request(error.to_string()))?;
-    let header = |name| text(&head.headers, name);
+    let header =
+        |name: HeaderName| head.headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default();
     Ok(Request {
         method: head.method.to_string(),
         path: url.path().split('/').filter(|part| !part.is_empty()).map(str::to_owned).collect(),
         query: url.query_pairs().into_owned().collect(),
-        content_type: header(CONTENT_TYPE),
-        accept: header(ACCEPT),
+        content_type: header(CONTENT_TYPE).into(),
+        accept: header(ACCEPT).into(),
         body: body.to_vec(),
     })
-}
-
-fn text(headers: &HeaderMap, name: http::HeaderName) -> String {
-    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default().to_owned()
 }
 
 fn respond(code: u16, body: Body, warnings: &[String]) -> Response<Body> {

@@ -21,6 +21,13 @@ pub(super) struct Key {
     pub name: String,
 }
 
+impl Key {
+    /// Whether it is of this kind, and in this namespace or (empty) in any.
+    pub fn is_in(&self, resource: &Arc<str>, namespace: &str) -> bool {
+        self.resource == *resource && (namespace.is_empty() || self.namespace == namespace)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(super) struct Change {
     pub version: u64,
@@ -83,22 +90,18 @@ impl Store {
         namespace: &'a str,
     ) -> impl Iterator<Item = (&'a Key, &'a Object)> {
         let first = Key { resource: Arc::clone(resource), namespace: namespace.to_owned(), name: String::new() };
-        let within =
-            move |key: &Key| key.resource == *resource && (namespace.is_empty() || key.namespace == namespace);
-        self.objects.range(first..).take_while(move |(key, _)| within(key))
+        self.objects.range(first..).take_while(move |(key, _)| key.is_in(resource, namespace))
     }
 
     /// The same list at a past version; `None` if that is too old.
     pub fn list_at(&self, resource: &Arc<str>, namespace: &str, version: u64) -> Option<BTreeMap<Key, Object>> {
         let mut objects: BTreeMap<_, _> =
             self.list(resource, namespace).map(|(key, object)| (key.clone(), Arc::clone(object))).collect();
-        for change in self.since(version)?.rev() {
-            if change.key.resource == *resource && (namespace.is_empty() || change.key.namespace == namespace) {
-                match &change.before {
-                    Some(before) => objects.insert(change.key.clone(), Arc::clone(before)),
-                    None => objects.remove(&change.key),
-                };
-            }
+        for change in self.since(version)?.rev().filter(|change| change.key.is_in(resource, namespace)) {
+            match &change.before {
+                Some(before) => objects.insert(change.key.clone(), Arc::clone(before)),
+                None => objects.remove(&change.key),
+            };
         }
         Some(objects)
     }

@@ -1,10 +1,15 @@
 //! PURE. Representations of objects: tables, which `kubectl get` requests, and metadata only.
 
+use std::borrow::Cow;
+
 use jiff::Timestamp;
 use jsonpath_rust::JsonPath as _;
 use serde_json::{Value, json};
 
-use super::kinds::{Kind, PODS};
+use super::{
+    fields::{is_ending, items_of, text},
+    kinds::{Kind, PODS},
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Form {
@@ -26,6 +31,18 @@ impl Form {
             }
         };
         accept.split(',').find_map(known).unwrap_or(Self::Whole)
+    }
+
+    /// One object in this form. `head`: whether a table has its column definitions.
+    pub fn render<'a>(self, kind: &Kind, object: &'a Value, head: bool, now: Timestamp) -> Cow<'a, Value> {
+        match self {
+            Self::Whole => Cow::Borrowed(object),
+            Self::Metadata => Cow::Owned(metadata(object)),
+            Self::Table => {
+                let version = json!({"resourceVersion": object["metadata"]["resourceVersion"]});
+                Cow::Owned(table(kind, [object].into_iter(), (&version, head), now))
+            }
+        }
     }
 }
 
@@ -82,9 +99,9 @@ fn columns(kind: &Kind) -> Vec<Column> {
     let mut columns = vec![column("Name", "string", Cell::Path("$.metadata.name".into()))];
     let own = kind.definition.as_ref().map_or_default(|definition| definition.columns.as_slice());
     for own in own {
-        let path = format!("${}", own["jsonPath"].as_str().unwrap_or_default());
-        let (date, text) = (own["type"] == "date", |name: &str| own[name].as_str().unwrap_or_default());
-        let mut column = column(text("name"), text("type"), if date { Cell::Age(path) } else { Cell::Path(path) });
+        let path = format!("${}", text(&own["jsonPath"]));
+        let cell = if own["type"] == "date" { Cell::Age(path) } else { Cell::Path(path) };
+        let mut column = column(text(&own["name"]), text(&own["type"]), cell);
         column.head["priority"] = json!(own["priority"].as_i64().unwrap_or(0));
         columns.push(column);
     }
@@ -128,13 +145,10 @@ fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_owned)
 }
 
-fn containers(pod: &Value) -> impl Iterator<Item = &Value> {
-    pod["status"]["containerStatuses"].as_array().into_iter().flatten()
-}
-
 fn ready(pod: &Value) -> Value {
-    let all = pod["spec"]["containers"].as_array().map_or(0, Vec::len);
-    json!(format!("{}/{all}", containers(pod).filter(|container| container["ready"] == true).count()))
+    let all = items_of(&pod["spec"]["containers"]).count();
+    let ready = items_of(&pod["status"]["containerStatuses"]).filter(|container| container["ready"] == true);
+    json!(format!("{}/{all}", ready.count()))
 }
 
 fn replicas(workload: &Value) -> Value {
@@ -148,15 +162,12 @@ fn involved(event: &Value) -> Value {
 }
 
 fn phase(pod: &Value) -> Value {
-    if pod["metadata"]["deletionTimestamp"].is_string() {
-        json!("Terminating")
-    } else {
-        pod["status"]["phase"].clone()
-    }
+    if is_ending(pod) { json!("Terminating") } else { pod["status"]["phase"].clone() }
 }
 
 fn restarts(pod: &Value) -> Value {
-    json!(containers(pod).filter_map(|container| container["restartCount"].as_u64()).sum::<u64>().to_string())
+    let containers = items_of(&pod["status"]["containerStatuses"]);
+    json!(containers.filter_map(|container| container["restartCount"].as_u64()).sum::<u64>().to_string())
 }
 
 /// The format of `duration.HumanDuration` in Kubernetes.

@@ -7,13 +7,13 @@ use serde_json::{Value, json};
 
 use super::{
     answer::too_large,
-    cluster::Cluster,
+    cluster::{Cluster, Place},
     kinds::Kind,
     refusal::Refusal,
-    request::{Place, Request},
+    request::Request,
     select::Selection,
     store::{Change, Object},
-    table::{Form, metadata, table},
+    table::Form,
 };
 
 /// Marks the end of the initial objects of a watch.
@@ -45,13 +45,11 @@ impl Watch {
         }
         let selection = request.selection(&place.kind)?;
         let announces_end = request.is("sendInitialEvents");
-        let all = if from.is_none() || announces_end { Some(&place.kind.resource) } else { None };
-        let all = all.into_iter().flat_map(|resource| cluster.store.list(resource, &place.namespace));
+        let all =
+            (from.is_none() || announces_end).then(|| cluster.store.list(&place.kind.resource, &place.namespace));
+        let all = all.into_iter().flatten().map(|(_, object)| object);
         Ok(Self {
-            first: all
-                .filter(|(_, object)| selection.matches(object))
-                .map(|(_, object)| Arc::clone(object))
-                .collect(),
+            first: all.filter(|object| selection.matches(object)).cloned().collect(),
             seen: if announces_end { newest } else { from.unwrap_or(newest) },
             kind: Arc::clone(&place.kind),
             namespace: place.namespace.clone(),
@@ -73,40 +71,28 @@ impl Watch {
         if std::mem::take(&mut self.announces_end) {
             lines += &self.bookmark(true);
         }
-        let changes: Vec<Change> = {
-            let changes = cluster.store.since(self.seen).ok_or_else(|| Refusal::expired(self.seen))?;
-            let mine = |change: &&Change| {
-                change.key.resource == self.kind.resource
-                    && (self.namespace.is_empty() || change.key.namespace == self.namespace)
-            };
-            changes.filter(mine).cloned().collect()
-        };
-        for Change { before, object, deleted, .. } in changes {
-            let was = before.is_some_and(|before| self.selection.matches(&before));
-            let is = !deleted && self.selection.matches(&object);
-            match (was, is) {
-                (false, true) => self.line(&mut lines, "ADDED", &object, now),
-                (true, true) => self.line(&mut lines, "MODIFIED", &object, now),
-                (true, false) => self.line(&mut lines, "DELETED", &object, now),
-                (false, false) => {}
+        let changes = cluster.store.since(self.seen).ok_or_else(|| Refusal::expired(self.seen))?;
+        for Change { key, before, object, deleted, .. } in changes {
+            if !key.is_in(&self.kind.resource, &self.namespace) {
+                continue;
             }
+            let was = before.as_ref().is_some_and(|before| self.selection.matches(before));
+            let is = !deleted && self.selection.matches(object);
+            let event = match (was, is) {
+                (false, true) => "ADDED",
+                (true, true) => "MODIFIED",
+                (true, false) => "DELETED",
+                (false, false) => continue,
+            };
+            self.line(&mut lines, event, object, now);
         }
         self.seen = cluster.store.version();
         Ok(lines)
     }
 
     fn line(&mut self, lines: &mut String, event: &str, object: &Value, now: Timestamp) {
-        let object = match self.form {
-            Form::Whole => object,
-            Form::Metadata => &metadata(object),
-            Form::Table => {
-                let (version, head) =
-                    (json!({"resourceVersion": object["metadata"]["resourceVersion"]}), !self.has_head);
-                self.has_head = true;
-                &table(&self.kind, [object].into_iter(), (&version, head), now)
-            }
-        };
-        *lines += &format_event(event, object);
+        let head = !std::mem::replace(&mut self.has_head, true);
+        *lines += &format_event(event, &self.form.render(&self.kind, object, head, now));
     }
 
     /// Reports the version up to which the client has all events.

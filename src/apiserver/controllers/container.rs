@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use crate::moment::seconds;
+use crate::{fields::items_of, moment::seconds};
 
 /// All containers of a pod are in the same state.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -56,8 +56,7 @@ impl Container {
             ContainerState::Exited => (exit, json!({})),
             ContainerState::BackOff => (waiting("CrashLoopBackOff"), exit),
         };
-        let images: Vec<_> =
-            pod["spec"]["containers"].as_array().into_iter().flatten().map(|spec| spec["image"].clone()).collect();
+        let images: Vec<_> = items_of(&pod["spec"]["containers"]).map(|spec| spec["image"].clone()).collect();
         for (status, image) in pod["status"]["containerStatuses"].as_array_mut().into_iter().flatten().zip(images)
         {
             // A new image in the spec shows only with the next start.

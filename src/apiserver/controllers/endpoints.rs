@@ -1,9 +1,13 @@
 //! PURE. Maintains the endpoints of Services.
 
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::{ClusterAccess, is_ending, says};
-use crate::{kinds::PODS, select::selects};
+use super::ClusterAccess;
+use crate::{
+    fields::{is_ending, says, text},
+    kinds::PODS,
+    select::selects,
+};
 
 pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
     let slices = hands.kind("discovery.k8s.io", "endpointslices");
@@ -16,10 +20,9 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
         if is_ending(&service) || selector.as_object().is_none_or(serde_json::Map::is_empty) {
             continue;
         }
-        let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
         let (namespace, name) = (text(&service["metadata"]["namespace"]), text(&service["metadata"]["name"]));
         let chosen = hands
-            .list(&pods, &namespace)
+            .list(&pods, namespace)
             .into_iter()
             .filter(|pod| selects(&json!({"matchLabels": selector}), pod) && pod["status"]["podIP"].is_string());
         let endpoints: Vec<_> = chosen
@@ -31,18 +34,16 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
                     "conditions": {"ready": ready && !ends, "serving": ready, "terminating": ends}})
             })
             .collect();
-        let known = hands.list(&slices, &namespace).into_iter().find(|slice| slice["metadata"]["name"] == name);
+        let known = hands.list(&slices, namespace).into_iter().find(|slice| slice["metadata"]["name"] == name);
         if let Some(known) = known {
-            let mut next = (*known).clone();
-            next["endpoints"] = json!(endpoints);
-            hands.write(&slices, &known, next);
+            hands.edit(&slices, &known, |slice| slice["endpoints"] = json!(endpoints));
         } else {
             let owner = json!({"apiVersion": "v1", "kind": "Service", "name": name, "uid": service["metadata"]["uid"],
                 "controller": true});
             let metadata =
                 json!({"name": name, "labels": {"kubernetes.io/service-name": name}, "ownerReferences": [owner]});
             let slice = json!({"metadata": metadata, "addressType": "IPv4", "endpoints": endpoints, "ports": []});
-            hands.create(&slices, &namespace, slice);
+            hands.create(&slices, namespace, slice);
         }
     }
 }

@@ -4,8 +4,11 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use serde_json::Value;
 
-use super::{ClusterAccess, at, is_ending};
-use crate::kinds::{Kind, NAMESPACES};
+use super::ClusterAccess;
+use crate::{
+    fields::{is_ending, text},
+    kinds::{Kind, NAMESPACES},
+};
 
 pub(super) fn collect(hands: &mut ClusterAccess<'_>) {
     let kinds: Vec<Arc<Kind>> = hands.cluster.kinds.all().cloned().collect();
@@ -27,9 +30,9 @@ pub(super) fn collect(hands: &mut ClusterAccess<'_>) {
         }
     }
     for (kind, namespace) in emptied {
-        let name = namespace["metadata"]["name"].as_str().unwrap_or_default();
+        let name = text(&namespace["metadata"]["name"]);
         if kinds.iter().filter(|kind| kind.namespaced).all(|kind| hands.list(kind, name).is_empty()) {
-            hands.cluster.remove(&at(kind, namespace));
+            hands.remove(kind, namespace);
         }
     }
 }

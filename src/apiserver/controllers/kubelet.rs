@@ -6,8 +6,9 @@ use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 use jiff::Timestamp;
 use serde_json::{Value, json};
 
-use super::{ClusterAccess, Container, at, is_ending, says};
+use super::{ClusterAccess, Container};
 use crate::{
+    fields::{has_finalizers, is_ending, items_of, says, text},
     kinds::{Kind, PODS},
     moment::seconds,
     store::Object,
@@ -17,8 +18,7 @@ use crate::{
 pub trait Runtime: Send + Sync + 'static {
     /// Prepares a pod that was assigned to a node, and returns whether it can be scheduled. It can choose another node here,
     /// and assign the ports if all pods share one address.
-    fn place(&self, pod: &mut Value) -> bool {
-        let _ = pod;
+    fn place(&self, _pod: &mut Value) -> bool {
         true
     }
     /// Starts the containers, and returns the pod's address.
@@ -26,20 +26,17 @@ pub trait Runtime: Send + Sync + 'static {
     /// Whether the containers are ready; called repeatedly.
     fn is_ready(&self, pod: &Value) -> bool;
     /// The state of the containers; `None` if they have run since the pod started.
-    fn container(&self, pod: &Value) -> Option<Container> {
-        let _ = pod;
+    fn container(&self, _pod: &Value) -> Option<Container> {
         None
     }
     /// Whether an image can be pulled.
-    fn has_image(&self, image: &str) -> bool {
-        let _ = image;
+    fn has_image(&self, _image: &str) -> bool {
         true
     }
     /// Stops or kills the containers. Returns whether they have ended.
     fn stop(&self, pod: &Value, by_force: bool) -> bool;
     /// Whether the kubelet of a node reaches the API server.
-    fn is_connected(&self, node: &str) -> bool {
-        let _ = node;
+    fn is_connected(&self, _node: &str) -> bool {
         true
     }
     /// A number that changes whenever an answer of another method does. Without one they are asked all the time.
@@ -50,9 +47,9 @@ pub trait Runtime: Send + Sync + 'static {
 
 pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
     let (Some(pods), Some(nodes)) = (hands.kind("", PODS), hands.kind("", "nodes")) else { return };
-    let mut lost = BTreeSet::new();
+    let (mut lost, now) = (BTreeSet::new(), hands.moment.now);
     for node in hands.list(&nodes, "") {
-        let (mut next, name) = ((*node).clone(), node["metadata"]["name"].as_str().unwrap_or_default());
+        let (mut next, name) = ((*node).clone(), text(&node["metadata"]["name"]));
         if !next["status"]["conditions"].is_array() {
             next["status"] = json!({"conditions": []});
         }
@@ -60,16 +57,14 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
         if ready.is_none() {
             lost.insert(name.to_owned());
         }
-        condition(&mut next, "Ready", ready, hands.moment.now);
+        condition(&mut next, "Ready", ready, now);
         hands.write(&nodes, &node, next);
     }
     let nodes: Vec<_> = hands.list(&nodes, "").into_iter().filter(|node| says(node, "Ready")).collect();
     for (index, pod) in hands.list(&pods, "").iter().enumerate() {
         if pod["spec"]["nodeName"].as_str().is_some_and(|node| lost.contains(node)) {
             // A disconnected kubelet reports nothing, and stops no containers.
-            let mut next = (**pod).clone();
-            condition(&mut next, "Ready", false, hands.moment.now);
-            hands.write(&pods, pod, next);
+            hands.edit(&pods, pod, |pod| condition(pod, "Ready", false, now));
             continue;
         }
         if is_ending(pod) {
@@ -82,16 +77,16 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
             let Some(node) = usable.get(index % usable.len().max(1)) else { continue };
             next["spec"]["nodeName"] = node["metadata"]["name"].clone();
             if !runtime.place(&mut next) {
-                next = unschedulable(pod, hands.moment.now);
+                next = unschedulable(pod, now);
             }
         } else if pod["status"]["phase"] == "Pending" && pod["status"]["startTime"].is_null() {
-            let (ip, now) = (runtime.start(pod), seconds(hands.moment.now));
-            next["status"] = json!({"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "hostIP": ip, "startTime": now,
+            let (ip, started) = (runtime.start(pod), seconds(now));
+            next["status"] = json!({"phase": "Running", "podIP": ip, "podIPs": [{"ip": ip}], "hostIP": ip, "startTime": started,
                 "conditions": pod["status"]["conditions"].as_array().cloned().unwrap_or_default(),
-                "containerStatuses": containers(pod, &now)});
-            condition(&mut next, "PodScheduled", true, hands.moment.now);
+                "containerStatuses": containers(pod, &started)});
+            condition(&mut next, "PodScheduled", true, now);
         } else {
-            evaluate(&mut next, runtime.is_ready(pod), hands.moment.now);
+            evaluate(&mut next, runtime.is_ready(pod), now);
         }
         if next["status"]["startTime"].is_string()
             && let Some(container) = runtime.container(pod)
@@ -107,7 +102,7 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>, runtime: &impl Runtime) {
 
 /// The status of an ephemeral container. None runs here.
 fn pull(container: &Value, runtime: &impl Runtime) -> Value {
-    let state = if runtime.has_image(super::text(&container["image"])) {
+    let state = if runtime.has_image(text(&container["image"])) {
         json!({"terminated": {"exitCode": 128, "reason": "StartError"}})
     } else {
         json!({"waiting": {"reason": "ImagePullBackOff"}})
@@ -137,25 +132,21 @@ fn end(hands: &mut ClusterAccess<'_>, pods: &Arc<Kind>, pod: &Object, runtime: &
     if !runtime.stop(pod, late) {
         return;
     }
-    let held = pod["metadata"]["finalizers"].as_array().is_some_and(|held| !held.is_empty());
-    if held {
-        let mut next = (**pod).clone();
-        next["metadata"]["deletionGracePeriodSeconds"] = json!(0);
-        hands.write(pods, pod, next);
+    if has_finalizers(&pod["metadata"]) {
+        hands.edit(pods, pod, |pod| pod["metadata"]["deletionGracePeriodSeconds"] = json!(0));
     } else {
-        hands.cluster.remove(&at(pods, pod));
+        hands.remove(pods, pod);
     }
 }
 
 fn containers(pod: &Value, now: &str) -> Vec<Value> {
-    let containers = pod["spec"]["containers"].as_array().into_iter().flatten();
     let status = |container: &Value| {
         // There is no registry to resolve a tag.
         let digest = container["image"].as_str().filter(|image| image.contains('@')).unwrap_or_default();
         json!({"name": container["name"], "image": container["image"], "imageID": digest, "ready": false, "started": true,
             "restartCount": 0, "state": {"running": {"startedAt": now}}})
     };
-    containers.map(status).collect()
+    items_of(&pod["spec"]["containers"]).map(status).collect()
 }
 
 /// A pod is ready when its containers are and all its readiness gates are open.
@@ -163,8 +154,8 @@ fn evaluate(pod: &mut Value, ready: bool, now: Timestamp) {
     for container in pod["status"]["containerStatuses"].as_array_mut().into_iter().flatten() {
         container["ready"] = json!(ready);
     }
-    let gates = pod["spec"]["readinessGates"].as_array().into_iter().flatten();
-    let open = gates.into_iter().all(|gate| gate["conditionType"].as_str().is_some_and(|gate| says(pod, gate)));
+    let is_open = |gate: &Value| gate["conditionType"].as_str().is_some_and(|gate| says(pod, gate));
+    let open = items_of(&pod["spec"]["readinessGates"]).all(is_open);
     condition(pod, "ContainersReady", ready, now);
     condition(pod, "Ready", ready && open, now);
 }

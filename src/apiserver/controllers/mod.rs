@@ -16,7 +16,8 @@ use serde_json::Value;
 
 use super::{
     ApiServer,
-    cluster::{At, Cluster, How},
+    cluster::{Cluster, How, Place},
+    fields::is_ending,
     kinds::{Kind, PODS},
     moment::Moment,
     store::Object,
@@ -103,32 +104,25 @@ impl ClusterAccess<'_> {
     }
 
     fn delete(&mut self, kind: &Arc<Kind>, object: &Value) {
-        let at = at(kind, object);
-        drop(self.cluster.delete(&at, &Value::Null, &How::default(), self.moment));
+        drop(self.cluster.delete(&Place::of_object(kind, object), &Value::Null, &How::default(), self.moment));
+    }
+
+    /// Removes an object despite its finalizers.
+    fn remove(&mut self, kind: &Arc<Kind>, object: &Value) {
+        self.cluster.remove(&Place::of_object(kind, object));
+    }
+
+    /// Changes an object, and stores it if that makes a difference.
+    fn edit(&mut self, kind: &Arc<Kind>, object: &Value, change: impl FnOnce(&mut Value)) {
+        let mut next = object.clone();
+        change(&mut next);
+        self.write(kind, object, next);
     }
 
     /// Stores an object if it has changed.
     fn write(&mut self, kind: &Arc<Kind>, before: &Value, next: Value) {
         if next != *before {
-            self.cluster.put(&at(kind, before), next);
+            self.cluster.put(&Place::of_object(kind, before), next);
         }
     }
-}
-
-fn at(kind: &Arc<Kind>, object: &Value) -> At {
-    let text = |field: &str| object["metadata"][field].as_str().unwrap_or_default().to_owned();
-    At { kind: Arc::clone(kind), namespace: text("namespace"), name: text("name"), status: false }
-}
-
-fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-fn is_ending(object: &Value) -> bool {
-    object["metadata"]["deletionTimestamp"].is_string()
-}
-
-fn says(object: &Value, condition: &str) -> bool {
-    let conditions = object["status"]["conditions"].as_array().into_iter().flatten();
-    conditions.into_iter().any(|of| of["type"] == condition && of["status"] == "True")
 }

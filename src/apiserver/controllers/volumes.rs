@@ -6,8 +6,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
-use super::{ClusterAccess, at, is_ending, text};
+use super::ClusterAccess;
 use crate::{
+    fields::{is_ending, items_of, text},
     kinds::{Kind, PODS},
     store::Object,
 };
@@ -20,7 +21,7 @@ pub(super) fn add_claims(hands: &mut ClusterAccess<'_>, set: &Value, pod: &mut V
     let (Some(kind), namespace) = (hands.kind("", CLAIMS), text(&set["metadata"]["namespace"])) else {
         return true;
     };
-    for template in set["spec"]["volumeClaimTemplates"].as_array().into_iter().flatten() {
+    for template in items_of(&set["spec"]["volumeClaimTemplates"]) {
         let volume = &template["metadata"]["name"];
         let name = format!("{}-{}", text(volume), text(&pod["metadata"]["name"]));
         match hands.list(&kind, namespace).iter().find(|claim| claim["metadata"]["name"] == name) {
@@ -43,7 +44,7 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
     };
     for claim in hands.list(&claims, "") {
         let mounts = |pod: &Object| {
-            let mut volumes = pod["spec"]["volumes"].as_array().into_iter().flatten();
+            let mut volumes = items_of(&pod["spec"]["volumes"]);
             volumes.any(|volume| volume["persistentVolumeClaim"]["claimName"] == claim["metadata"]["name"])
         };
         if !is_ending(&claim) {
@@ -55,7 +56,7 @@ pub(super) fn sync(hands: &mut ClusterAccess<'_>) {
             next["status"] = json!({"phase": "Bound", "capacity": claim["spec"]["resources"]["requests"]});
             hands.write(&claims, &claim, next);
         } else if !hands.list(&pods, text(&claim["metadata"]["namespace"])).iter().any(mounts) {
-            hands.cluster.remove(&at(&claims, &claim));
+            hands.remove(&claims, &claim);
         }
     }
     let alive = hands.list(&claims, "");
@@ -80,11 +81,11 @@ fn bytes(quantity: &Value) -> Option<u128> {
 
 /// As in `FindMatchingVolume`, this holds for a reserved volume too.
 fn fits(volume: &Value, claim: &Value) -> bool {
-    let modes = |spec: &Value| spec["accessModes"].as_array().cloned().unwrap_or_default();
+    let has_mode = |mode: &Value| items_of(&volume["accessModes"]).any(|own| own == mode);
     bytes(&volume["capacity"]["storage"]) >= bytes(&claim["resources"]["requests"]["storage"])
         && (volume["volumeMode"] == "Block") == (claim["volumeMode"] == "Block")
         && volume["volumeAttributesClassName"] == claim["volumeAttributesClassName"]
-        && modes(claim).iter().all(|mode| modes(volume).contains(mode))
+        && items_of(&claim["accessModes"]).all(has_mode)
 }
 
 /// Returns the name of the volume: one that is reserved for the claim's name and fits, or else a new one.
@@ -99,9 +100,7 @@ fn bind(hands: &mut ClusterAccess<'_>, volumes: &Arc<Kind>, claim: &Value) -> Va
             && fits(&volume["spec"], &claim["spec"])
     };
     if let Some(volume) = hands.list(volumes, "").into_iter().find(is_reserved) {
-        let mut next = (*volume).clone();
-        next["spec"]["claimRef"] = reference;
-        hands.write(volumes, &volume, next);
+        hands.edit(volumes, &volume, |volume| volume["spec"]["claimRef"] = reference);
         return volume["metadata"]["name"].clone();
     }
     let name = json!(format!("pvc-{}", text(&metadata["uid"])));

@@ -7,8 +7,10 @@ use std::{
 
 use serde_json::{Value, json};
 
-use super::{ClusterAccess, is_ending, says, text, volumes};
+use super::{ClusterAccess, volumes};
 use crate::{
+    cluster::Place,
+    fields::{is_ending, items_of, says, text},
     kinds::{Kind, PODS},
     store::Object,
 };
@@ -32,8 +34,9 @@ pub fn node_set_definition() -> Value {
 
 pub(super) fn reconcile(hands: &mut ClusterAccess<'_>) {
     let kinds = ["deployments", "replicasets", "statefulsets"].map(|plural| hands.kind("apps", plural));
-    let (pods, [Some(deployments), Some(sets), Some(stateful)]) = (hands.kind("", PODS), kinds) else { return };
-    let Some(pods) = pods else { return };
+    let (Some(pods), [Some(deployments), Some(sets), Some(stateful)]) = (hands.kind("", PODS), kinds) else {
+        return;
+    };
     for deployment in hands.list(&deployments, "").iter().filter(|object| !is_ending(object)) {
         roll(hands, &deployments, &sets, deployment);
     }
@@ -58,11 +61,6 @@ fn hash(template: &Value) -> String {
     format!("{:010x}", hasher.finish() >> 24)
 }
 
-fn is_owned(object: &Value, owner: &Value) -> bool {
-    let owners = object["metadata"]["ownerReferences"].as_array().into_iter().flatten();
-    owners.into_iter().any(|of| of["uid"] == owner["metadata"]["uid"])
-}
-
 /// Adds an owner reference to an object.
 fn owned(kind: &Kind, owner: &Value, mut object: Value) -> Value {
     object["metadata"]["ownerReferences"] = json!([{
@@ -72,16 +70,17 @@ fn owned(kind: &Kind, owner: &Value, mut object: Value) -> Value {
     object
 }
 
-fn owned_pods(hands: &ClusterAccess<'_>, pods: &Kind, owner: &Value) -> Vec<Object> {
-    let all = hands.list(pods, text(&owner["metadata"]["namespace"]));
-    all.into_iter().filter(|pod| is_owned(pod, owner)).collect()
+fn list_owned(hands: &ClusterAccess<'_>, kind: &Kind, owner: &Value) -> Vec<Object> {
+    let names_owner = |of: &Value| of["uid"] == owner["metadata"]["uid"];
+    let is_owned = |object: &Object| items_of(&object["metadata"]["ownerReferences"]).any(names_owner);
+    hands.list(kind, text(&owner["metadata"]["namespace"])).into_iter().filter(is_owned).collect()
 }
 
 fn roll(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, sets: &Arc<Kind>, deployment: &Object) {
     let namespace = text(&deployment["metadata"]["namespace"]);
     let revision = hash(&deployment["spec"]["template"]);
     let name = format!("{}-{revision}", text(&deployment["metadata"]["name"]));
-    let mine: Vec<_> = hands.list(sets, namespace).into_iter().filter(|set| is_owned(set, deployment)).collect();
+    let mine = list_owned(hands, sets, deployment);
     if !mine.iter().any(|set| set["metadata"]["name"] == name) {
         let mut spec = json!({"replicas": deployment["spec"]["replicas"], "selector": deployment["spec"]["selector"],
             "template": deployment["spec"]["template"]});
@@ -108,7 +107,7 @@ fn roll(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, sets: &Arc<Kind>, deplo
 }
 
 fn fill(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, pods: &Arc<Kind>, set: &Object) {
-    let mine = owned_pods(hands, pods, set);
+    let mine = list_owned(hands, pods, set);
     let (live, wanted) = (mine.iter().filter(|pod| !is_ending(pod)).collect::<Vec<_>>(), wanted(set));
     for _ in live.len()..wanted {
         let template = &set["spec"]["template"];
@@ -127,7 +126,7 @@ fn fill(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, pods: &Arc<Kind>, set: 
 fn order(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, pods: &Arc<Kind>, set: &Object) {
     let (namespace, name) = (text(&set["metadata"]["namespace"]), text(&set["metadata"]["name"]));
     let revision = format!("{name}-{}", hash(&set["spec"]["template"]));
-    let (mine, wanted) = (owned_pods(hands, pods, set), wanted(set));
+    let (mine, wanted) = (list_owned(hands, pods, set), wanted(set));
     let of = |index: usize| mine.iter().find(|pod| pod["metadata"]["name"] == format!("{name}-{index}"));
     let is_stateful_set = kind.definition.is_none();
     let revision_label = if is_stateful_set { REVISION } else { NODE_SET_REVISION };
@@ -176,8 +175,6 @@ fn order(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, pods: &Arc<Kind>, set:
 
 fn show(hands: &mut ClusterAccess<'_>, kind: &Arc<Kind>, object: &Object, status: Value) {
     // Read it again: this round may have changed it.
-    let Ok(now) = hands.cluster.get(&super::at(kind, object)).cloned() else { return };
-    let mut next = (*now).clone();
-    next["status"] = status;
-    hands.write(kind, &now, next);
+    let Ok(now) = hands.cluster.get(&Place::of_object(kind, object)).cloned() else { return };
+    hands.edit(kind, &now, |object| object["status"] = status);
 }
