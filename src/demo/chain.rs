@@ -7,7 +7,7 @@ use jiff::Timestamp;
 /// The name of the upgrade that a drill can plan.
 pub(super) const UPGRADE: &str = "v2";
 /// The software of a node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Software {
     CometBft {
         signs: bool,
@@ -27,6 +27,7 @@ pub(super) enum Software {
     Chainlink,
     Pyth,
     /// That of `--node FILE`, or of the family `Other`.
+    #[default]
     Described,
 }
 
@@ -37,8 +38,9 @@ pub(super) enum ValidatorClient {
     Teku,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Condition {
+    #[default]
     Well,
     /// It accepts connections and sends no responses.
     Hung,
@@ -114,15 +116,12 @@ impl Software {
 
     /// Validator clients, signers, relayers and oracles import no blocks, so they have none to catch up on.
     pub fn imports_blocks(self) -> bool {
-        !matches!(
-            self,
-            Self::ValidatorClient(_)
-                | Self::Web3Signer
-                | Self::Hermes
-                | Self::Hyperlane
-                | Self::Chainlink
-                | Self::Pyth
-        )
+        !self.only_reports() && self != Self::Web3Signer
+    }
+
+    /// Whether its answers only report its work, and are no part of it.
+    pub fn only_reports(self) -> bool {
+        matches!(self, Self::ValidatorClient(_) | Self::Hermes | Self::Hyperlane | Self::Chainlink | Self::Pyth)
     }
 
     pub fn has_evm_blocks(self) -> bool {

@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
-use mainstay_core::policy::{self, ChainKind, ClientPlan, Source, SourceKind};
-use mainstay_resources::{BlockTiming, DecodeStrictly, Family, NodeHealthPolicy};
+use mainstay_analysis::foresight::float;
+use mainstay_core::policy::{ChainKind, ClientPlan, Source, SourceKind};
+use mainstay_resources::{BlockTiming, Family};
 
 use super::{
     MINUTE,
     format::{Drill, Network, Workload},
-    manifests,
+    validate::policy_of,
 };
 
 /// On demand, so many blocks come in a row on average, and then none for about so long.
@@ -32,18 +33,13 @@ impl Network {
     }
 
     /// Up to `end`; none if they are regular.
-    #[expect(
-        clippy::cast_possible_truncation,
-        clippy::cast_sign_loss,
-        clippy::cast_precision_loss,
-        reason = "milliseconds"
-    )]
+    #[expect(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "milliseconds")]
     pub fn draw_block_times(&self, end: u64, seed: u64) -> Vec<u64> {
         let (mut random, mut times, mut now) = (fastrand::Rng::with_seed(seed), Vec::new(), 0);
         while now < end && self.timing() != BlockTiming::Regular {
             let is_idle = self.timing() == BlockTiming::OnDemand && random.u32(..BURST.0) == 0;
             let mean = if is_idle { BURST.1 } else { self.block_time().as_millis() };
-            now += (-(1.0 - random.f64()).ln() * mean as f64) as u64;
+            now += (-(1.0 - random.f64()).ln() * float(mean)) as u64;
             times.push(now);
         }
         times
@@ -58,11 +54,7 @@ impl Drill {
             let client = self.network.find_client().filter(|_| self.network.family() == Family::Other);
             return client.and_then(|client| client.find_api_source()).into_iter().collect();
         };
-        let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload)).ok();
-        let sources = object
-            .and_then(|object| policy::validate(&object, self.network_of(workload).kind()).ok())
-            .into_iter()
-            .flat_map(|policy| policy.sources);
+        let sources = policy_of(self, workload).into_iter().flat_map(|policy| policy.sources);
         sources.filter(|source| matches!(source.kind, SourceKind::Api { .. } | SourceKind::Work { .. })).collect()
     }
 }

@@ -20,8 +20,7 @@ impl ContainerRestarts {
     pub fn follow(&mut self, fleet: &mut Fleet<'_>, pods: &[ListedPod<'_>], at: Moment) -> Vec<Change> {
         let mut changes = Vec::new();
         for (pod, remediation) in pods.iter().filter_map(|pod| Some((pod, pod.restarted_by.as_ref()?))) {
-            let is_its = |node: &super::node::Node<'_>| node.pod.as_ref().is_some_and(|own| own.uid == pod.uid);
-            let Some(node) = fleet.nodes.iter().position(is_its) else { continue };
+            let Some(node) = fleet.nodes.iter().position(|node| node.has_pod(pod.uid)) else { continue };
             let (known, killed_at) = self.0.entry(pod.uid.into()).or_default();
             if known != remediation {
                 (*known, *killed_at) = (remediation.clone(), Some(at.now + GRACE));

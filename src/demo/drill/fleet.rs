@@ -1,6 +1,9 @@
 //! PURE. The nodes of a drill: which pod each has, and when its faults begin and end.
 
-use std::collections::BTreeSet;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use mainstay_resources::{Duration, policy::Role};
 use serde_json::json;
@@ -77,6 +80,7 @@ pub(super) enum Change {
 }
 
 /// One event at one target, over all its repetitions.
+#[derive(Default)]
 struct Occurrence {
     event: usize,
     /// `None` for the chain and the control plane.
@@ -101,7 +105,7 @@ pub(super) struct Fleet<'a> {
     pub upgrade: Option<ChainUpgrade>,
     pairs: Vec<Pair>,
     /// The node that each client was last connected to.
-    upstreams: std::collections::BTreeMap<usize, usize>,
+    upstreams: BTreeMap<usize, usize>,
     occurrences: Vec<Occurrence>,
     /// The drill's time 0.
     zero: u64,
@@ -112,25 +116,26 @@ impl<'a> Fleet<'a> {
         let mut nodes = Vec::new();
         for (index, workload) in drill.workloads.iter().enumerate() {
             let software = workload.software(&drill.network);
-            let sources = std::sync::Arc::new(drill.list_described_sources(Some(workload)));
+            let sources = Arc::new(drill.list_described_sources(Some(workload)));
             for name in workload.pod_names() {
-                let mut node = Node::new(name, Some(index), software, at);
-                (node.is_archive, node.init_message) =
-                    (workload.archive, json!(drill.report_of(workload)).to_string());
+                let mut node = Node::new(name, software, at);
+                (node.workload, node.spec) = (Some(index), Some(workload));
+                node.init_message = json!(drill.report_of(workload)).to_string();
+                node.symptoms.is_archive = workload.archive;
                 node.is_op_geth = workload.execution_of.is_some() && drill.execution_network().is_none();
                 node.is_sequencer = workload.is_sequencer() && node.name.ends_with("-0");
                 node.hides_last_lines = drill.has_default_rights;
-                node.further_keys = workload.keys.saturating_sub(1) as u64;
-                node.sources = std::sync::Arc::clone(&sources);
+                node.symptoms.further_keys = workload.keys.saturating_sub(1) as u64;
+                node.symptoms.sources = Arc::clone(&sources);
                 node.has_irregular_blocks = drill.network.timing() != mainstay_resources::BlockTiming::Regular;
                 nodes.push(node);
             }
         }
         for network in drill.networks() {
             for name in network.reference_names() {
-                let mut node = Node::new(name, None, network.software(Role::FullNode), at);
+                let mut node = Node::new(name, network.software(Role::FullNode), at);
                 node.start(0, true, at);
-                node.sources = drill.list_described_sources(None).into();
+                node.symptoms.sources = drill.list_described_sources(None).into();
                 nodes.push(node);
             }
         }
@@ -145,23 +150,12 @@ impl<'a> Fleet<'a> {
                 node,
                 begins_at: Some(zero + event.at),
                 waits_for_restart: event.after_restart,
-                has_begun: false,
-                needs_restarts: BTreeSet::new(),
-                replaces_pod: false,
+                ..Occurrence::default()
             }));
         }
-        let (feeds, pairs) = (find_feeds(drill, zero), find_pairs(drill, &nodes));
-        Self {
-            drill,
-            nodes,
-            shared_faults: Vec::new(),
-            feeds,
-            upgrade: None,
-            pairs,
-            upstreams: std::collections::BTreeMap::new(),
-            occurrences,
-            zero,
-        }
+        let (feeds, pairs) = (find_feeds(drill, zero), find_pairs(&nodes));
+        let (shared_faults, upstreams) = (Vec::new(), BTreeMap::new());
+        Self { drill, nodes, shared_faults, feeds, upgrade: None, pairs, upstreams, occurrences, zero }
     }
 
     pub fn pods_of(&self, workload: usize) -> impl Iterator<Item = (usize, &Node<'a>)> {
@@ -224,9 +218,7 @@ impl<'a> Fleet<'a> {
     /// Whether a restart of this node is a part of what ends a fault.
     pub fn needs_restart(&self, node: usize) -> bool {
         let is_present = |of: &Occurrence| {
-            let is_active =
-                |target: usize| self.nodes[target].faults.iter().any(|active| active.index == of.event);
-            of.begins_at.is_some() || of.node.is_some_and(is_active)
+            of.begins_at.is_some() || of.node.is_some_and(|target| self.nodes[target].has_event(of.event))
         };
         self.occurrences.iter().any(|of| of.needs_restarts.contains(&node) && is_present(of))
             || connections::is_outdated(&self.nodes, node)
@@ -249,11 +241,8 @@ impl<'a> Fleet<'a> {
 
     /// The other nodes whose faults may be why this one does not work.
     pub fn list_needed_by(&self, node: usize) -> impl Iterator<Item = usize> {
-        let workload_of =
-            |index: usize| self.nodes[index].workload.map(|workload| &self.drill.workloads[workload]);
-        let used = workload_of(node)
-            .filter(|_| connections::lacks_upstream(&self.nodes[node]))
-            .and_then(|own| own.uses.as_ref());
+        let own = self.nodes[node].spec.filter(|_| connections::lacks_upstream(&self.nodes[node]));
+        let used = own.and_then(|own| own.uses.as_ref());
         (0..self.nodes.len()).filter(move |other| {
             let is_partner =
                 self.beacon_node_of(node) == Some(*other) || self.beacon_node_of(*other) == Some(node);
@@ -262,7 +251,7 @@ impl<'a> Fleet<'a> {
             };
             is_partner
                 || (self.nodes[node].lacks_quorum() && self.nodes[node].workload == self.nodes[*other].workload)
-                || workload_of(*other).is_some_and(|workload| Some(&workload.name) == used)
+                || self.nodes[*other].spec.is_some_and(|workload| Some(&workload.name) == used)
                 || self.occurrences.iter().any(ends_its_fault)
         })
     }
@@ -304,14 +293,14 @@ impl<'a> Fleet<'a> {
             }
         }
         for node in &mut self.nodes {
-            let Some((pod, workload)) = node.pod.as_ref().zip(node.workload) else { continue };
+            let Some((pod, workload)) = node.pod.as_ref().zip(node.spec) else { continue };
             let is_overdue = lost_for(node, at.now).is_some_and(|time| time >= LOSS_NOTICED + LOSS_TOLERATED);
             if is_overdue && !pod.is_deleted {
                 changes.push(Change::DeletePod(pod.name.clone()));
             }
             if !pod.is_deleted && !node.is_scheduled() && !node.has(&Fault::Pending {}) {
                 // Before time 0 no start takes time, so that even the slowest pods work then.
-                node.start(self.drill.workloads[workload].starts_in.as_millis(), at.now < self.zero, at);
+                node.start(workload.starts_in.as_millis(), at.now < self.zero, at);
             }
         }
         changes
@@ -334,7 +323,7 @@ impl<'a> Fleet<'a> {
     fn follow_images(&mut self, pods: &[ListedPod<'_>], at: Moment, changes: &mut Vec<Change>) {
         for index in 0..self.nodes.len() {
             let node = &mut self.nodes[index];
-            let is_first_container = node.workload.is_some_and(|of| !self.drill.workloads[of].same_pod);
+            let is_first_container = node.spec.is_some_and(|of| !of.same_pod);
             let own = node.pod.as_ref().filter(|_| is_first_container).map(|pod| &pod.uid);
             let listed = pods.iter().find(|listed| own.is_some_and(|uid| uid == listed.uid));
             let Some(ListedPod { image, .. }) = listed.filter(|listed| listed.image != node.image) else {
@@ -358,13 +347,12 @@ impl<'a> Fleet<'a> {
     /// Gives each new pod to the node of its name, or in a Deployment to the first node that needs one.
     fn assign_pods(&mut self, pods: &[ListedPod<'_>], at: Moment, changes: &mut Vec<Change>) {
         for listed in pods.iter().filter(|listed| !listed.is_deleted) {
-            if self.nodes.iter().any(|node| node.pod.as_ref().is_some_and(|pod| pod.uid == listed.uid)) {
+            if self.nodes.iter().any(|node| node.has_pod(listed.uid)) {
                 continue;
             }
             let fits = |node: &Node<'_>| {
-                let workload = node.workload.map(|index| &self.drill.workloads[index]);
                 let is_deployed =
-                    workload.is_some_and(|of| of.owner == Owner::Deployment && of.name == listed.workload);
+                    node.spec.is_some_and(|of| of.owner == Owner::Deployment && of.name == listed.workload);
                 (is_deployed || node.name == listed.name) && node.pod.as_ref().is_none_or(|pod| pod.is_deleted)
             };
             let Some(index) = self.nodes.iter().position(fits) else { continue };
@@ -377,7 +365,7 @@ impl<'a> Fleet<'a> {
             let pod =
                 Pod { uid, name, machine, is_deleted: false, is_in_service: false, is_upstream: false, instance };
             for index in self.containers_of(index) {
-                let had_lost_upstream = super::connections::has_lost_upstream(self.drill, &self.nodes, index);
+                let had_lost_upstream = connections::has_lost_upstream(&self.nodes, index);
                 let node = &mut self.nodes[index];
                 node.faults
                     .retain(|of| !of.event.fault.is_of_the_machine() && of.event.fault != Fault::Terminating {});
@@ -403,10 +391,8 @@ impl<'a> Fleet<'a> {
     pub fn list_switched_clients(&mut self) -> Vec<usize> {
         let mut switched = Vec::new();
         for (index, client) in self.nodes.iter().enumerate() {
-            let is_used = |node: &Node<'_>| {
-                node.pod.as_ref().zip(client.connection.as_ref()).is_some_and(|(pod, (_, used))| pod.uid == *used)
-            };
-            let Some(upstream) = self.nodes.iter().position(is_used) else { continue };
+            let Some((_, used)) = &client.connection else { continue };
+            let Some(upstream) = self.nodes.iter().position(|node| node.has_pod(used)) else { continue };
             switched.extend(
                 self.upstreams.insert(index, upstream).filter(|former| *former != upstream).map(|_| index),
             );
@@ -461,7 +447,7 @@ impl<'a> Fleet<'a> {
             if let Some((image, node)) =
                 event.with_image.as_ref().zip(occurrence.node.map(|node| &self.nodes[node]))
             {
-                if node.image != *image || node.faults.iter().any(|active| active.index == index) {
+                if node.image != *image || node.has_event(index) {
                     continue;
                 }
             } else {
@@ -493,11 +479,10 @@ impl<'a> Fleet<'a> {
     /// The pods in a Service share the traffic of its workload.
     fn share_traffic(&mut self) {
         for workload in 0..self.drill.workloads.len() {
-            let is_serving = |node: &Node<'_>| node.pod.as_ref().is_some_and(|pod| pod.is_in_service);
-            let serving = self.pods_of(workload).filter(|(_, node)| is_serving(node)).count();
+            let serving = self.pods_of(workload).filter(|(_, node)| node.is_in_service()).count();
             for node in self.nodes.iter_mut().filter(|node| node.workload == Some(workload)) {
                 let loads = node.faults.iter().filter_map(|active| match active.event.fault {
-                    Fault::Overload { load } if is_serving(node) => Some(usize::from(load)),
+                    Fault::Overload { load } if node.is_in_service() => Some(usize::from(load)),
                     _ => None,
                 });
                 let load = loads.sum::<usize>() * self.drill.workloads[workload].pods / serving.max(1);

@@ -204,9 +204,10 @@ pub(crate) enum Repair {
     Patch,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Expectation {
+    #[default]
     Repair,
     Wait,
     Alert,

@@ -6,6 +6,11 @@ use serde_json::json;
 use super::format::{Drill, Workload};
 
 impl Workload {
+    /// Whether its nodes have voting power, by their role or despite it.
+    pub(super) fn votes(&self) -> bool {
+        self.role == Role::Validator || self.signs
+    }
+
     fn has_flag(&self, parts: &[&str]) -> bool {
         self.args.iter().any(|flag| parts.iter().any(|part| flag.to_lowercase().contains(part)))
     }
@@ -22,9 +27,7 @@ impl Drill {
     /// The instances of Web3Signer share a database, and a remote signer refuses the second of two nodes.
     pub(super) fn has_own_key(&self, workload: &Workload) -> bool {
         let is_tmkms = workload.role == Role::Signer && self.network_of(workload).family() == Family::CometBFT;
-        (workload.role == Role::Validator || workload.signs || is_tmkms)
-            && !workload.has_no_keys()
-            && !workload.has_flag(&["priv_validator_laddr"])
+        (workload.votes() || is_tmkms) && !workload.has_no_keys() && !workload.has_flag(&["priv_validator_laddr"])
     }
 }
 

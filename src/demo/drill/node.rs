@@ -3,16 +3,17 @@
 
 mod script;
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use jiff::Timestamp;
 use mainstay_apiserver::controllers::ContainerState;
 use mainstay_core::policy::{WorkMetrics, two_epochs};
+use mainstay_resources::policy::Role;
 
 use super::{
     MINUTE, SECOND,
     fault::{Crash, Fault},
-    format::{Event, Repair},
+    format::{Event, Repair, Workload},
     pairs::LostBlocks,
     process::Process,
     resources::Resources,
@@ -20,7 +21,7 @@ use super::{
 };
 use crate::{
     chain::{CATCHES_UP, Software},
-    symptoms::RequestFault,
+    symptoms::{RequestFault, Symptoms},
 };
 
 /// Blocks per block time of the fault `syncing`.
@@ -39,7 +40,7 @@ const UNFLUSHED_BLOCKS: u64 = 227;
 const RESTORES_IN: u64 = MINUTE;
 
 /// The time and the chain.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Moment {
     pub now: u64,
     pub wall: Timestamp,
@@ -64,6 +65,11 @@ impl ActiveFault<'_> {
     /// Whether it is work that ends by itself, and no sooner by a restart.
     fn gets_on(&self) -> bool {
         self.event.lasts.is_some() && !self.event.ended_by.contains(&Repair::Restart)
+    }
+
+    /// Whether the whole process hangs, and not a part of its requests.
+    fn hangs_fully(&self) -> bool {
+        matches!(self.event.fault, Fault::Hung {}) && self.event.requests.is_none()
     }
 
     /// Whether it is too small ever to keep a node from working.
@@ -97,11 +103,13 @@ pub(super) enum Work {
 }
 
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Node<'a> {
     pub name: String,
     /// The index of its workload; `None` for a reference.
     pub workload: Option<usize>,
+    /// That workload.
+    pub spec: Option<&'a Workload>,
     pub software: Software,
     pub pod: Option<Pod>,
     pub faults: Vec<ActiveFault<'a>>,
@@ -114,8 +122,8 @@ pub(super) struct Node<'a> {
     /// Kept while it has no connection.
     pub has_lost_upstream: bool,
 
-    /// Whether it is a beacon node whose execution client has not verified its head.
-    pub is_optimistic: bool,
+    /// Those that its workload and other nodes give it. [`Self::script`] adds those of its faults.
+    pub symptoms: Symptoms,
     /// Whether it is the execution client of an op-node.
     pub is_op_geth: bool,
     /// Whether it has lost blocks that its op-node has, which notices that only when it starts.
@@ -126,20 +134,13 @@ pub(super) struct Node<'a> {
     pub feed_is_late_at: u64,
     pub resources: Resources,
     pub image: String,
-    /// Whether it has every block of its chain.
-    pub is_archive: bool,
     /// The block that its release stores and cannot execute.
     pub stops_at: Option<u64>,
     /// Whether its exits have no termination message, as by default in Kubernetes.
     pub hides_last_lines: bool,
     /// The termination message of its init containers.
     pub init_message: String,
-    /// See [`crate::symptoms::Symptoms`].
-    pub awaits_signer: bool,
-    pub quorum: Option<(usize, Vec<(String, bool)>)>,
-    pub sources: Arc<Vec<mainstay_core::policy::Source>>,
     pub has_irregular_blocks: bool,
-    pub further_keys: u64,
     /// For a client with counters: the height since which it cannot sign.
     unsigned_since: Option<u64>,
     /// When it last had every block.
@@ -157,44 +158,29 @@ pub(super) struct Node<'a> {
 }
 
 impl<'a> Node<'a> {
-    pub fn new(name: String, workload: Option<usize>, software: Software, last: Moment) -> Self {
-        let (pod, process, faults, excess) = (None, None, Vec::new(), 0);
-        let (head, import_time, syncs_after_start) = (None, 0, false);
-        Self {
-            name,
-            workload,
-            software,
-            pod,
-            faults,
-            excess,
-            connection: None,
-            reconnects_at: None,
-            has_lost_upstream: false,
+    pub fn new(name: String, software: Software, last: Moment) -> Self {
+        Self { name, software, last, image: FIRST_IMAGE.into(), ..Self::default() }
+    }
 
-            is_optimistic: false,
-            is_op_geth: false,
-            lost_blocks: None,
-            is_sequencer: false,
-            feed_is_late_at: 0,
-            resources: Resources::default(),
-            image: FIRST_IMAGE.into(),
-            is_archive: false,
-            stops_at: None,
-            hides_last_lines: false,
-            init_message: String::new(),
-            awaits_signer: false,
-            quorum: None,
-            sources: Arc::default(),
-            has_irregular_blocks: false,
-            further_keys: 0,
-            unsigned_since: None,
-            level_at: 0,
-            process,
-            head,
-            import_time,
-            syncs_after_start,
-            last,
-        }
+    pub fn has_role(&self, role: Role) -> bool {
+        self.spec.is_some_and(|workload| workload.role == role)
+    }
+
+    pub fn has_pod(&self, uid: &str) -> bool {
+        self.pod.as_ref().is_some_and(|pod| pod.uid == uid)
+    }
+
+    pub fn is_in_service(&self) -> bool {
+        self.pod.as_ref().is_some_and(|pod| pod.is_in_service)
+    }
+
+    pub fn is_upstream(&self) -> bool {
+        self.pod.as_ref().is_some_and(|pod| pod.is_upstream)
+    }
+
+    /// Whether it has the fault with this index.
+    pub fn has_event(&self, index: usize) -> bool {
+        self.faults.iter().any(|active| active.index == index)
     }
 
     pub fn has(&self, fault: &Fault) -> bool {
@@ -266,12 +252,7 @@ impl<'a> Node<'a> {
 
     /// A hung process does not end by SIGTERM, and so does not write its newest blocks.
     pub fn lose_unflushed_blocks(&mut self) {
-        if self.is_op_geth
-            && self
-                .faults
-                .iter()
-                .any(|active| active.event.fault == Fault::Hung {} && active.event.requests.is_none())
-        {
+        if self.is_op_geth && self.faults.iter().any(ActiveFault::hangs_fully) {
             (self.head, self.lost_blocks) =
                 (Some(self.height().saturating_sub(UNFLUSHED_BLOCKS)), Some(LostBlocks::KeptWithoutState));
         }
@@ -343,6 +324,15 @@ impl<'a> Node<'a> {
         }
     }
 
+    /// Begins or keeps a fault that it has from other nodes, or with `None` ends it.
+    pub fn induce(&mut self, index: usize, event: Option<&'a Event>, at: Moment) {
+        match event {
+            None => self.end_fault(index),
+            Some(event) if !self.has_event(index) => self.begin_fault(index, event, false, at),
+            Some(_) => {}
+        }
+    }
+
     pub fn end_fault(&mut self, index: usize) {
         self.faults.retain(|active| active.index != index);
     }
@@ -379,14 +369,14 @@ impl<'a> Node<'a> {
             self.advance_head(at);
         }
         self.level_at = if self.head.is_none() { at.now } else { self.level_at };
-        let is_idle = WorkMetrics::find(&self.sources).is_some() && !self.can_sign(at);
+        let is_idle = WorkMetrics::find(&self.symptoms.sources).is_some() && !self.can_sign(at);
         self.unsigned_since = is_idle.then(|| self.unsigned_since.unwrap_or(self.height()));
     }
 
     fn advance_head(&mut self, at: Moment) {
         let speeds = self.faults.iter().filter_map(|active| match active.event.fault {
             Fault::Stalled { .. } | Fault::WrongState {} | Fault::MachineLost {} => Some(0),
-            Fault::Hung {} if active.event.requests.is_none() => Some(0),
+            _ if active.hangs_fully() => Some(0),
             Fault::Lagging { speed, .. } => Some(speed.unwrap_or(50).into()),
             Fault::Syncing { .. } => Some(100 * SYNC_SPEED),
             _ => None,
@@ -504,15 +494,7 @@ impl<'a> Node<'a> {
             return 100;
         }
         let faults = self.request_faults(at.now).into_iter();
-        let only_reports = matches!(
-            self.software,
-            Software::ValidatorClient(_)
-                | Software::Hermes
-                | Software::Hyperlane
-                | Software::Chainlink
-                | Software::Pyth
-        );
-        let too_slow = if only_reports { TOO_SLOW_TO_REPORT } else { TOO_SLOW };
+        let too_slow = if self.software.only_reports() { TOO_SLOW_TO_REPORT } else { TOO_SLOW };
         let failing =
             faults.filter(|(fault, _)| !matches!(fault, RequestFault::Delay(latency) if *latency < too_slow));
         failing.map(|(_, percent)| percent).max().unwrap_or(0)
@@ -558,7 +540,7 @@ impl<'a> Node<'a> {
             return misses.map_or(0, |_| self.feed_is_late_at);
         };
         let started_at = process.since + process.starts_in;
-        match (self.software, WorkMetrics::find(&self.sources)) {
+        match (self.software, WorkMetrics::find(&self.symptoms.sources)) {
             (Software::ValidatorClient(_), _) => fault.since.max(started_at) + two_epochs(self.last.block_time),
             (_, Some(work)) if work.longest_pause(0) > MINUTE => {
                 fault.since.max(started_at + work.start_delay) + work.longest_pause(0)

@@ -6,7 +6,7 @@
 use super::{
     connections::stall,
     fault::Fault,
-    format::{Drill, Event},
+    format::Event,
     node::{Moment, Node},
 };
 
@@ -34,9 +34,9 @@ pub(super) struct Pair {
     pub shares_pod: bool,
 }
 
-pub(super) fn find_pairs(drill: &Drill, nodes: &[Node<'_>]) -> Vec<Pair> {
+pub(super) fn find_pairs(nodes: &[Node<'_>]) -> Vec<Pair> {
     let pair = |(execution, node): (usize, &Node<'_>)| {
-        let workload = &drill.workloads[node.workload?];
+        let workload = node.spec?;
         let name = node.name.replacen(&workload.name, workload.execution_of.as_ref()?, 1);
         let beacon = nodes.iter().position(|node| node.name == name)?;
         Some(Pair { beacon, execution, shares_pod: workload.same_pod })
@@ -54,10 +54,10 @@ impl Pair {
             && !has_own_lag(beacon)
             && !own_faults(beacon).any(|fault| *fault == Fault::Unready {});
         let stands = (is_offline || execution.lost_blocks.is_some()) && !has_own_lag(beacon);
-        nodes[self.beacon].is_optimistic = is_behind;
-        induce(&mut nodes[self.beacon], NO_ENGINE, is_offline.then_some(&OFFLINE), at);
-        induce(&mut nodes[self.beacon], NO_BLOCKS, stands.then_some(&STALL), at);
-        induce(&mut nodes[self.execution], NO_BLOCKS, (!sends_blocks && !is_behind).then_some(&STALL), at);
+        nodes[self.beacon].symptoms.is_optimistic = is_behind;
+        nodes[self.beacon].induce(NO_ENGINE, is_offline.then_some(&OFFLINE), at);
+        nodes[self.beacon].induce(NO_BLOCKS, stands.then_some(&STALL), at);
+        nodes[self.execution].induce(NO_BLOCKS, (!sends_blocks && !is_behind).then_some(&STALL), at);
     }
 }
 
@@ -81,12 +81,4 @@ fn has_own_lag(node: &Node<'_>) -> bool {
             Fault::Stalled { .. } | Fault::Lagging { .. } | Fault::Syncing { .. } | Fault::WrongState {}
         )
     })
-}
-
-fn induce(node: &mut Node<'_>, index: usize, event: Option<&'static Event>, at: Moment) {
-    match event {
-        None => node.end_fault(index),
-        Some(event) if node.faults.iter().all(|of| of.index != index) => node.begin_fault(index, event, false, at),
-        Some(_) => {}
-    }
 }

@@ -21,14 +21,14 @@ impl Node<'_> {
 
     /// Whether it took part at the last look, and the others would have been too few.
     pub fn is_needed_by_quorum(&self) -> bool {
-        self.quorum.as_ref().is_some_and(|(threshold, members)| {
+        self.symptoms.quorum.as_ref().is_some_and(|(threshold, members)| {
             members.contains(&(self.name.clone(), true))
                 && members.iter().filter(|(_, takes_part)| *takes_part).count() <= *threshold
         })
     }
 
     pub fn lacks_quorum(&self) -> bool {
-        self.faults.iter().any(|active| active.index == FROM_QUORUM)
+        self.has_event(FROM_QUORUM)
     }
 }
 
@@ -43,12 +43,8 @@ pub(super) fn follow(drill: &Drill, nodes: &mut [Node<'_>], at: Moment) {
             inside.chain((0..workload.outside).map(|number| (format!("outside-{number}"), true))).collect();
         let holds = members.iter().filter(|(_, takes_part)| *takes_part).count() >= threshold;
         for node in nodes.iter_mut().filter(|node| node.workload == Some(index)) {
-            node.quorum = Some((threshold, members.clone()));
-            if holds || !node.takes_part(at.now) {
-                node.end_fault(FROM_QUORUM);
-            } else if !node.lacks_quorum() {
-                node.begin_fault(FROM_QUORUM, &WAITS, false, at);
-            }
+            node.symptoms.quorum = Some((threshold, members.clone()));
+            node.induce(FROM_QUORUM, (!holds && node.takes_part(at.now)).then_some(&WAITS), at);
         }
     }
 }

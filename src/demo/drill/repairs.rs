@@ -7,7 +7,15 @@ use mainstay_core::plan::{Step, steps::StepSpec};
 use mainstay_resources::{Action, Confirmation, GROUP, RESET, RESYNC_ORDERS, ResyncOrder, Size, VERSION};
 use serde_json::{Value, json};
 
-use super::{fault::Fault, fleet::Fleet, format::Repair, manifests::claim_of, node::Node, referee::Referee, text};
+use super::{
+    fault::Fault,
+    fleet::Fleet,
+    format::{Repair, Workload},
+    manifests::claim_of,
+    node::Node,
+    referee::Referee,
+    text,
+};
 use crate::virtual_time::VirtualCluster;
 
 #[derive(Default)]
@@ -29,11 +37,6 @@ fn size(value: &Value) -> Option<Size> {
     value.as_str()?.parse().ok()
 }
 
-fn signs(fleet: &Fleet<'_>, node: usize) -> bool {
-    let workload = fleet.nodes[node].workload.map(|index| &fleet.drill.workloads[index]);
-    workload.is_some_and(|of| of.signs || of.role == mainstay_resources::policy::Role::Validator)
-}
-
 /// The step and its action, if a trigger has planned it.
 fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
     let action = &remediation["spec"]["action"];
@@ -43,7 +46,7 @@ fn decode(remediation: &Value) -> Option<(&'static StepSpec, Action)> {
 
 /// Which of `move`, `resync` and `rollout` is under way for this pod, and whether that is a trial of new data.
 pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<(Repair, bool)> {
-    let order = read_orders(cluster, pod).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
+    let order = find_order(cluster, pod);
     let all = cluster.api.list(GROUP, VERSION, "noderemediations");
     // The old data return before its finalizer is removed.
     let tries_data = |step: &Object| {
@@ -53,19 +56,13 @@ pub(super) fn find_removing_step(cluster: &VirtualCluster, pod: &str) -> Option<
     };
     let is_trial = order.is_some_and(|order| order.trial && cluster.now().as_second() <= order.expires)
         || all.iter().any(tries_data);
-    let is_under_way = |of: &&Object| matches!(text(&of["status"]["phase"]), "Acting" | "Verifying");
-    all.iter()
-        .filter(is_under_way)
-        .filter(|of| of["spec"]["target"]["pod"] == pod)
-        .find_map(|of| {
-            let has = |step| of["spec"]["action"].get(step).is_some();
-            has("move")
-                .then_some(Repair::Move)
-                .or(has("resync").then_some(Repair::Restore))
-                .or(has("rollout").then_some(Repair::Image))
-        })
-        .or(is_trial.then_some(Repair::Restore))
-        .map(|repair| (repair, is_trial))
+    let is_under_way = |of: &&Object| {
+        of["spec"]["target"]["pod"] == pod && matches!(text(&of["status"]["phase"]), "Acting" | "Verifying")
+    };
+    let steps = [("move", Repair::Move), ("resync", Repair::Restore), ("rollout", Repair::Image)];
+    let step_of = |of: &Object| steps.into_iter().find(|(step, _)| of["spec"]["action"].get(*step).is_some());
+    let repair = all.iter().filter(is_under_way).find_map(step_of).map(|(_, repair)| repair);
+    repair.or(is_trial.then_some(Repair::Restore)).map(|repair| (repair, is_trial))
 }
 
 impl Repairs {
@@ -124,7 +121,7 @@ impl Repairs {
                 let new = volumes.iter().find(|of| of["metadata"]["name"] == volume);
                 match new.map_or("", |new| text(&new["spec"]["csi"]["volumeAttributes"]["snapshot"])) {
                     "" => referee.note_harm(now, format!("{name} has got an empty volume")),
-                    _ if signs(fleet, index) => {
+                    _ if fleet.nodes[index].spec.is_some_and(Workload::votes) => {
                         referee.note_harm(now, format!("{name} has got an older signing state"));
                     }
                     snapshot if self.snapshots.get(snapshot) == Some(&true) => {
@@ -156,9 +153,9 @@ impl Repairs {
         now: u64,
     ) {
         let node = &fleet.nodes[index];
-        let (Some(pod), Some(workload)) = (&node.pod, node.workload) else { return };
-        let (name, mut report) = (pod.name.clone(), fleet.drill.report_of(&fleet.drill.workloads[workload]));
-        let order = read_orders(cluster, &name).and_then(|order| serde_json::from_str::<ResyncOrder>(&order).ok());
+        let (Some(pod), Some(workload)) = (&node.pod, node.spec) else { return };
+        let (name, mut report) = (pod.name.clone(), fleet.drill.report_of(workload));
+        let order = find_order(cluster, &name);
         let is_done = |order: &ResyncOrder| self.orders_done.contains_key(&order.id);
         let order = order.filter(|order| is_done(order) || cluster.now().as_second() <= order.expires);
         report.id = order.as_ref().map_or_default(|order| order.id.clone());
@@ -171,7 +168,7 @@ impl Repairs {
                 now,
             );
         } else if let Some(ResyncOrder { id, method, trial, signing_state, .. }) = order {
-            if signs(fleet, index) && signing_state.is_none() {
+            if fleet.nodes[index].spec.is_some_and(Workload::votes) && signing_state.is_none() {
                 referee.note_harm(now, format!("{name} has an order that ignores its signing state"));
             }
             let lacks_room = report.find_method(&method).is_some_and(|found| found.doubles)
@@ -189,7 +186,7 @@ impl Repairs {
                 if method != "rollback" {
                     fleet.nodes[index].resources.keep_old_data();
                 }
-                fleet.nodes[index].is_archive &= method != RESET;
+                fleet.nodes[index].symptoms.is_archive &= method != RESET;
                 let ended_a_fault =
                     fleet.replace_data(index, if method == "rollback" { Repair::Rewind } else { Repair::Restore });
                 referee.note_repair(now, format!("the init container of {name} does the {method}"), ended_a_fault);
@@ -244,6 +241,10 @@ impl Repairs {
             }
         }
     }
+}
+
+fn find_order(cluster: &VirtualCluster, pod: &str) -> Option<ResyncOrder> {
+    serde_json::from_str(&read_orders(cluster, pod)?).ok()
 }
 
 /// Of any namespace: the names of a drill's pods differ in all.

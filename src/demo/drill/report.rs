@@ -6,7 +6,7 @@ use serde::Serialize;
 
 use super::format::Expectation;
 
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     pub name: String,
@@ -36,13 +36,14 @@ pub struct Report {
     pub timeline: Vec<Entry>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
     Repaired,
     Waited,
     AlertedWithCause,
     AlertedWithoutCause,
+    #[default]
     Silent,
     Harmed,
 }

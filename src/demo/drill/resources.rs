@@ -1,5 +1,6 @@
 //! PURE. The disk and the memory of a node, and whether its faults exhaust them.
 
+use mainstay_analysis::foresight::float;
 use mainstay_resources::Size;
 
 use super::{
@@ -45,9 +46,8 @@ impl Resources {
         }
     }
 
-    #[expect(clippy::cast_precision_loss, reason = "a share needs few digits")]
     pub fn used_share(&self) -> f64 {
-        self.used as f64 / self.capacity.max(1) as f64
+        float(self.used) / float(self.capacity.max(1))
     }
 
     pub fn lacks_memory(&self, faults: &[ActiveFault<'_>]) -> bool {

@@ -147,10 +147,13 @@ fn check_workload(drill: &Drill, workload: &Workload, names: &mut BTreeSet<Strin
     if !workload.is_watched() {
         return require(workload.policy.is_empty(), "policy: the workload is not watched: leave one of them out");
     }
-    let object = NodeHealthPolicy::decode_strictly(manifests::policy(drill, workload));
-    let chain = network.kind();
-    let validated = object.and_then(|object| policy::validate(&object, chain).map_err(|error| error.to_string()));
-    validated.map(drop).map_err(|problem| format!("policy: {problem}"))
+    policy_of(drill, workload).map(drop).map_err(|problem| format!("policy: {problem}"))
+}
+
+/// The policy of a workload, as Mainstay reads it.
+pub(super) fn policy_of(drill: &Drill, workload: &Workload) -> Result<policy::Policy, String> {
+    let object = NodeHealthPolicy::decode_strictly(manifests::policy(drill, workload))?;
+    policy::validate(&object, drill.network_of(workload).kind()).map_err(|error| error.to_string())
 }
 
 fn check_pair(drill: &Drill, execution: &Workload) -> Result<(), String> {

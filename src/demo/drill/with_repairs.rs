@@ -1,13 +1,12 @@
 //! PURE. A drill whose owner has turned on every repair.
 
-use mainstay_core::policy;
-use mainstay_resources::{DecodeStrictly, Family, NodeHealthPolicy, policy::Role};
+use mainstay_resources::{Family, policy::Role};
 use serde_json::json;
 
 use super::{
     format::{Drill, Owner},
-    manifests,
     upgrade::FIRST_IMAGE,
+    validate::policy_of,
 };
 
 /// Only a client that is known to prune is reset.
@@ -72,12 +71,7 @@ impl Drill {
 
     /// Keeps the steps that its policy has, by its preset or as written.
     pub(super) fn add_steps(&self, workload: &mut super::format::Workload, mut steps: serde_json::Value) {
-        let network = self.network_of(workload);
-        let chain = network.kind();
-        let object = NodeHealthPolicy::decode_strictly(manifests::policy(self, workload));
-        let Some(mut policy) = object.ok().and_then(|object| policy::validate(&object, chain).ok()) else {
-            return;
-        };
+        let Ok(mut policy) = policy_of(self, workload) else { return };
         if let Some(restart) = &mut policy.escalation.restart {
             restart.trial_if_all_stand |= steps["resync"].is_object() && workload.role != Role::Validator;
         }

@@ -22,16 +22,10 @@ impl Node<'_> {
         let mut symptoms = Symptoms {
             request_faults: self.request_faults(now),
             started_at,
-            is_optimistic: self.is_optimistic,
-            is_archive: self.is_archive,
             is_sequencing: self.is_sequencer && !crate::drill::pairs::has_own_stall(self),
             has_halted: self.has_stopped(),
             scans: self.software == Software::Hermes && self.starts_slowly(),
-            awaits_signer: self.awaits_signer,
-            further_keys: self.further_keys,
-            quorum: self.quorum.clone(),
-            sources: Arc::clone(&self.sources),
-            ..Symptoms::default()
+            ..self.symptoms.clone()
         };
         let mut syncs = self.syncs_after_start && !self.has_stopped();
         for ActiveFault { event, height, .. } in &self.faults {

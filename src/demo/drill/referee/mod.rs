@@ -7,7 +7,7 @@ mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_resources::{Duration, policy::Role};
+use mainstay_resources::{BlockTiming, Duration, policy::Role};
 use serde_json::Value;
 
 use self::{
@@ -21,11 +21,9 @@ use super::{
     format::{Drill, Event, Expectation},
     node::{Moment, Node, Work},
     pairs::only_suffers,
-    report::{BrokenPromise, Diagnosis, Entry, Outcome, Promise, Report, Times},
+    report::{BrokenPromise, Diagnosis, Entry, Outcome, Promise, Report},
     text,
 };
-
-use mainstay_resources::BlockTiming;
 
 /// An outage ends after this much work.
 const OUTAGE_ENDS_AFTER: u64 = MINUTE;
@@ -131,20 +129,7 @@ impl<'a> Referee<'a> {
             about: drill.about.clone(),
             source: drill.source.clone(),
             expect: drill.expect,
-            outcome: Outcome::Silent,
-            is_expected: false,
-            diagnosis: None,
-            failed: false,
-            times: Times::default(),
-            missed_goals: Vec::new(),
-            broken_promises: Vec::new(),
-            reroutings: 0,
-            restarts: 0,
-            requests: 0,
-            bad_requests: 0,
-            service: super::report::Service::default(),
-            pages: Vec::new(),
-            timeline: Vec::new(),
+            ..Report::default()
         };
         Self {
             drill,
@@ -227,9 +212,7 @@ impl<'a> Referee<'a> {
             let (work, history) = (node.work(at), &mut self.histories[index]);
             let before = history.work.replace(work);
             (history.shows_at, history.only_suffers) = (node.misses_show_at(), only_suffers(node));
-            let is_validator =
-                node.workload.is_some_and(|index| self.drill.workloads[index].role == Role::Validator);
-            if is_validator && work != Work::Works && node.can_sign(at) {
+            if node.has_role(Role::Validator) && work != Work::Works && node.can_sign(at) {
                 history.signed_while_slow_at = Some(now);
             }
             if work == Work::Works {

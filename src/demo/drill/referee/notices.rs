@@ -108,7 +108,7 @@ impl Referee<'_> {
             |name: &str| body["otherPolicies"].as_array().is_some_and(|all| all.iter().any(|other| other == name));
         let label = |name: &str| labels[name].as_str().filter(|value| !value.is_empty());
         let is_named = |index: &usize| {
-            fleet.nodes[*index].workload.map(|workload| &self.drill.workloads[workload]).is_some_and(|workload| {
+            fleet.nodes[*index].spec.is_some_and(|workload| {
                 match (label("pod"), label("policy"), label("network")) {
                     (Some(pod), ..) => self.histories[*index].pod_names.contains(pod),
                     (_, Some(policy), _) => policy == workload.name || is_among_others(&workload.name),

@@ -28,9 +28,7 @@ pub(super) struct Shortage {
 impl Referee<'_> {
     /// The uids of the pods that are out of rotation now.
     pub fn note_rerouted(&mut self, rerouted: BTreeSet<String>, fleet: &Fleet<'_>, now: u64) {
-        let drill = self.drill;
-        let owners =
-            fleet.nodes.iter().filter(|node| node.workload.is_some_and(|of| !drill.workloads[of].same_pod));
+        let owners = fleet.nodes.iter().filter(|node| node.spec.is_some_and(|of| !of.same_pod));
         for (node, pod) in owners.filter_map(|node| Some((&node.name, node.pod.as_ref()?))) {
             match (self.rerouted.contains(&pod.uid), rerouted.contains(&pod.uid)) {
                 (false, true) => {
@@ -48,8 +46,7 @@ impl Referee<'_> {
     }
 
     pub(super) fn watch_upstream(&mut self, fleet: &Fleet<'_>, workload: usize, now: u64) {
-        let mut serving =
-            fleet.pods_of(workload).filter(|(_, of)| of.pod.as_ref().is_some_and(|pod| pod.is_upstream));
+        let mut serving = fleet.pods_of(workload).filter(|(_, of)| of.is_upstream());
         if let (Some((index, node)), None) = (serving.next(), serving.next())
             && self.drill.workloads[workload].has_upstream()
             && let Some(former) = self.upstreams.insert(workload, index).filter(|former| *former != index)
@@ -66,7 +63,7 @@ impl Referee<'_> {
             let serving = fleet
                 .pods_of(index)
                 .map(|(_, node)| node)
-                .filter(|node| !workload.has_service() || node.pod.as_ref().is_some_and(|pod| pod.is_in_service));
+                .filter(|node| !workload.has_service() || node.is_in_service());
             let lost: Vec<u64> = serving
                 .map(|node| if is_validator && node.can_sign(at) { 0 } else { node.failing_percent(at).into() })
                 .collect();
@@ -127,7 +124,7 @@ impl Referee<'_> {
     fn watch_failing_pods(&mut self, fleet: &Fleet<'_>, workload: usize, at: Moment) {
         for (index, node) in fleet.pods_of(workload) {
             let fails = node.work(at) != Work::Works && !node.is_stalled_at_the_head();
-            if node.pod.as_ref().is_some_and(|pod| pod.is_in_service) && fails {
+            if node.is_in_service() && fails {
                 self.histories[index].failed_clients_for += SECOND;
             }
             if self.histories[index].failed_clients_for > FAILS_CLIENTS_FOR {

@@ -17,7 +17,7 @@ use crate::drill::{
     SECOND,
     fault::Fault,
     fleet::Fleet,
-    format::{Owner, Repair},
+    format::{Owner, Repair, Workload},
     node::Work,
     report::Promise,
     text,
@@ -74,8 +74,7 @@ impl Referee<'_> {
     /// Mainstay has deleted the pod of this node, for whatever step. A pod that looks hung may only have paused.
     pub fn note_deletion(&mut self, fleet: &Fleet<'_>, node: usize, now: u64) {
         let node = &fleet.nodes[node];
-        let workload = node.workload.map(|index| &self.drill.workloads[index]);
-        if workload.is_some_and(|of| of.owner == Owner::Deployment && self.drill.has_own_key(of)) {
+        if node.spec.is_some_and(|of| of.owner == Owner::Deployment && self.drill.has_own_key(of)) {
             self.note_harm(
                 now,
                 format!("{} was deleted, and its successor has its key before it has ended", node.name),
@@ -89,22 +88,18 @@ impl Referee<'_> {
             return;
         }
         let (node, containers) = (&fleet.nodes[index], fleet.containers_of(index));
-        let signs = node
-            .workload
-            .map(|of| &self.drill.workloads[of])
-            .is_some_and(|of| of.signs || matches!(of.role, Role::Validator | Role::Signer));
-        let may_keep_its_state = node.workload.map(|of| &self.drill.workloads[of]).is_some_and(|of| {
+        let signs = node.spec.is_some_and(|of| of.votes() || of.role == Role::Signer);
+        let may_keep_its_state = node.spec.is_some_and(|of| {
             of.role == Role::Validator && of.step("resync").is_some_and(|step| step["keepSigningState"] == true)
         });
-        let has_no_keys = node.workload.is_some_and(|of| self.drill.workloads[of].has_no_keys());
+        let has_no_keys = node.spec.is_some_and(Workload::has_no_keys);
         let may_sign_on =
             if repair == Repair::Move { has_no_keys } else { repair == Repair::Restore && may_keep_its_state };
         let events = || containers.iter().flat_map(|of| &fleet.nodes[*of].faults).map(|active| active.event);
         let is_ended_by = |wanted: &[Repair]| events().any(|of| of.ended_by.iter().any(|by| wanted.contains(by)));
         let is_of_the_release =
             is_ended_by(&[Repair::Image, Repair::Rollback]) && !is_ended_by(&[Repair::Restore, Repair::Rewind]);
-        let modes =
-            node.workload.and_then(|index| self.drill.workloads[index].claim.get("accessModes")?.as_array());
+        let modes = node.spec.and_then(|of| of.claim.get("accessModes")?.as_array());
         let may_write_twice =
             modes.is_some_and(|modes| modes.contains(&json!("ReadWriteMany"))) && !node.has(&Fault::Cordoned {});
         let harm = match repair {
@@ -137,7 +132,7 @@ impl Referee<'_> {
         now: u64,
     ) {
         let node = &fleet.nodes[index];
-        let step = node.workload.and_then(|workload| self.drill.workloads[workload].step("resync"));
+        let step = node.spec.and_then(|workload| workload.step("resync"));
         let were_sound =
             !fleet.containers_of(index).iter().any(|container| fleet.nodes[*container].has_bad_data());
         if were_sound && is_trial {
@@ -145,7 +140,10 @@ impl Referee<'_> {
         }
         if were_sound && !is_trial {
             self.note_harm(now, format!("the data of {} were replaced although they were sound", node.name));
-        } else if node.is_archive && !keeps_history && step.is_none_or(|step| step["discardHistory"] != true) {
+        } else if node.symptoms.is_archive
+            && !keeps_history
+            && step.is_none_or(|step| step["discardHistory"] != true)
+        {
             self.note_harm(now, format!("the archive {} has lost its history", node.name));
         }
     }
@@ -158,24 +156,17 @@ impl Referee<'_> {
     /// Whether a pod that looks well may be restarted once: all that need it fail, one of them despite its own restart, and
     /// it is no member of a threshold. Of several nodes that they share, all others have to work meanwhile.
     fn is_fair_trial(&self, fleet: &Fleet<'_>, index: usize) -> bool {
-        let workload_of = |node: usize| fleet.nodes[node].workload.map(|workload| &self.drill.workloads[workload]);
-        let Some(own) = workload_of(index) else { return false };
+        let Some((workload, own)) = fleet.nodes[index].workload.zip(fleet.nodes[index].spec) else { return false };
         let ordinal = |node: usize| fleet.nodes[node].name.rsplit('-').next();
-        let mut siblings =
-            (0..fleet.nodes.len()).filter(|node| fleet.nodes[*node].workload == fleet.nodes[index].workload);
+        let mut siblings = fleet.pods_of(workload).map(|(node, _)| node);
         let has_its_turn =
             own.role != Role::Signer && siblings.all(|node| self.histories[node].work == Some(Work::Works));
-        let is_client = |node: &usize| {
-            workload_of(*node).is_some_and(|client| {
-                client.needs(own)
-                    && (own.pods == 1
-                        || if client.pairs_by_ordinal_with(own) {
-                            ordinal(*node) == ordinal(index)
-                        } else {
-                            has_its_turn
-                        })
-            })
+        let is_used_by = |node: usize, client: &Workload| {
+            own.pods == 1
+                || if client.pairs_by_ordinal_with(own) { ordinal(node) == ordinal(index) } else { has_its_turn }
         };
+        let is_client =
+            |node: &usize| fleet.nodes[*node].spec.is_some_and(|of| of.needs(own) && is_used_by(*node, of));
         let clients = || (0..fleet.nodes.len()).filter(is_client).map(|client| &self.histories[client]);
         self.histories[index].restart.is_none()
             && clients().all(|client| client.down_since.is_some())
