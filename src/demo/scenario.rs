@@ -1,6 +1,13 @@
 //! The scenarios of the demonstration, with their expected results.
 
-use super::{DemoError, chain::Condition, drill, machine::Machines, signer::Signature, trials::Shortage};
+use super::{
+    DemoError,
+    chain::Condition,
+    drill::{self, Fault},
+    machine::Machines,
+    signer::Signature,
+    trials::Shortage,
+};
 
 /// Expected result of a scenario.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -29,19 +36,8 @@ pub(super) struct Scenario {
     /// Whether the failure is there again after a restart.
     pub returns: bool,
     nodes: Vec<String>,
+    /// Only its kind counts: times and other parameters are left out, since the demonstration takes seconds.
     fault: Fault,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Fault {
-    Hung,
-    CutOff,
-    Stuck,
-    Behind,
-    Halt,
-    EthereumHalt,
-    Lost,
-    RunsOut,
 }
 
 /// Number of blocks that a node is behind in the scenario `behind`.
@@ -69,85 +65,74 @@ impl Scenario {
         let (_, end) = SCENARIOS.into_iter().find(|(known, _)| *known == name).ok_or_else(unknown)?;
         let (fault, says) = match name {
             "lost" => (
-                Fault::Lost,
+                Fault::MachineLost {},
                 "the machine of the active signer loses its connection to the cluster, and its process keeps signing",
             ),
             "relayer" => (
-                Fault::EthereumHalt,
+                Fault::ChainHalt {},
                 "the network ethereum halts, and the relayer between it and cosmos gets no more events",
             ),
-            "disk" => (Fault::RunsOut, "the disk of validators-1 fills"),
-            "jail" => (Fault::RunsOut, "validators-1 uses up the missed blocks that the chain allows"),
+            "disk" => (Fault::DiskFills { used: 0, per_hour: 0 }, "the disk of validators-1 fills"),
+            "jail" => (Fault::MissesDuties {}, "validators-1 uses up the missed blocks that the chain allows"),
             _ => return Self::of_drill(&drill::scenario(name)?, end).ok_or_else(unknown),
         };
-        let nodes = (fault == Fault::RunsOut).then(|| "validators-1".to_owned()).into_iter().collect();
+        let nodes = matches!(end, End::Announced(_)).then(|| "validators-1".to_owned()).into_iter().collect();
         Ok(Self { says: says.into(), end, returns: false, nodes, fault })
     }
 
-    /// Its fault and its targets. The times are left out, since the demonstration takes seconds.
+    /// Its fault and its targets.
     fn of_drill(drill: &drill::Drill, end: End) -> Option<Self> {
         let event = drill.events.first()?;
-        let fault = match event.fault {
-            drill::Fault::Hung {} => Fault::Hung,
-            drill::Fault::Stalled { .. } => Fault::Stuck,
-            drill::Fault::Syncing { .. } => Fault::Behind,
-            drill::Fault::OperatorCutOff {} => Fault::CutOff,
-            drill::Fault::ChainHalt {} => Fault::Halt,
-            _ => return None,
-        };
         let (says, returns) = (drill.about.clone(), event.returns_after.is_some());
-        Some(Self { says, end, returns, nodes: drill.targets_of(event), fault })
+        Some(Self { says, end, returns, nodes: drill.targets_of(event), fault: event.fault.clone() })
     }
 
     /// The name of the policy whose pods fail.
     pub fn policy(&self) -> &'static str {
-        match self.fault {
-            Fault::Lost => "signer",
-            Fault::EthereumHalt => "hermes",
-            Fault::RunsOut => "validators",
-            Fault::Hung | Fault::CutOff | Fault::Stuck | Fault::Behind | Fault::Halt => "full-nodes",
+        match self.end {
+            End::HandedOver => "signer",
+            End::ChainBlamed => "hermes",
+            End::Announced(_) => "validators",
+            End::Healed | End::Paged | End::Held | End::Quiet => "full-nodes",
         }
     }
 
     /// Triggers the failure. A permanent failure is triggered again for each new pod.
     pub fn begin(&self, machines: &Machines) {
         match self.fault {
-            Fault::Halt => machines.halt(true),
-            Fault::EthereumHalt => machines.halt_ethereum(),
+            Fault::ChainHalt {} if self.end == End::ChainBlamed => machines.halt_ethereum(),
+            Fault::ChainHalt {} => machines.halt(true),
             _ => {}
         }
         for name in self.targets(machines.names(), &machines.signatures()) {
-            self.fault.strike(machines, &name);
+            strike(&self.fault, machines, &name);
         }
     }
 
     fn targets(&self, mut names: Vec<String>, signatures: &[Signature]) -> Vec<String> {
-        if self.fault == Fault::Lost {
+        if self.end == End::HandedOver {
             // Either member may sign: the first term goes to the one that is known to be healthy first.
             return signatures.last().map(|last| format!("signer-{}-0", last.member)).into_iter().collect();
         }
-        names.retain(|name| self.fault == Fault::CutOff || self.nodes.contains(name));
+        names.retain(|name| self.fault == Fault::OperatorCutOff {} || self.nodes.contains(name));
         names
     }
 }
 
-impl Fault {
-    fn strike(self, machines: &Machines, name: &str) -> bool {
-        if self == Self::Lost {
-            return machines.lose(name);
-        }
-        if self == Self::CutOff {
-            return machines.cut_off(name);
-        }
-        machines.set(name, |before, height, now| match self {
-            Self::Hung | Self::CutOff => Condition::Hung,
+/// Returns whether the node exists.
+fn strike(fault: &Fault, machines: &Machines, name: &str) -> bool {
+    match fault {
+        Fault::MachineLost {} => machines.lose(name),
+        Fault::OperatorCutOff {} => machines.cut_off(name),
+        _ => machines.set(name, |before, height, now| match fault {
+            Fault::Hung {} => Condition::Hung,
             // A stuck node stays at its height when the failure is triggered again.
-            Self::Stuck if matches!(before, Condition::Stuck(_)) => before,
-            Self::Stuck => Condition::Stuck(height),
-            Self::Behind => Condition::CatchesUp(height.saturating_sub(FAR), now),
-            Self::RunsOut => Condition::RunsOut(now),
-            Self::Halt | Self::EthereumHalt | Self::Lost => Condition::Well,
-        })
+            Fault::Stalled { .. } if matches!(before, Condition::Stuck(_)) => before,
+            Fault::Stalled { .. } => Condition::Stuck(height),
+            Fault::Syncing { .. } => Condition::CatchesUp(height.saturating_sub(FAR), now),
+            Fault::DiskFills { .. } | Fault::MissesDuties {} => Condition::RunsOut(now),
+            _ => Condition::Well,
+        }),
     }
 }
 
@@ -173,10 +158,10 @@ pub(super) fn command(machines: &Machines, line: &str) -> Typed {
             machines.halt(verb == "halt");
             return Typed::Fault(format!("the chains {}", if verb == "halt" { "halt" } else { "resume" }));
         }
-        "hang" => Some(Fault::Hung),
-        "stick" => Some(Fault::Stuck),
-        "delay" => Some(Fault::Behind),
-        "lose" => Some(Fault::Lost),
+        "hang" => Some(Fault::Hung {}),
+        "stick" => Some(Fault::Stalled { syncing: false, peers: None, at_genesis: false }),
+        "delay" => Some(Fault::Syncing { first: false }),
+        "lose" => Some(Fault::MachineLost {}),
         "heal" => None,
         _ => return Typed::Answer(HELP.into()),
     };
@@ -188,8 +173,8 @@ pub(super) fn command(machines: &Machines, line: &str) -> Typed {
         return Typed::Answer(HELP.into());
     }
     for name in &names {
-        if let Some(fault) = fault {
-            fault.strike(machines, name);
+        if let Some(fault) = &fault {
+            strike(fault, machines, name);
         } else {
             machines.reopen(name);
             machines.set(name, |_, _, _| Condition::Well);
