@@ -7,7 +7,10 @@ use std::{
 };
 
 use jiff::Timestamp;
-use mainstay_analysis::incidents::{Account, History};
+use mainstay_analysis::{
+    foresight::float,
+    incidents::{Account, History},
+};
 use mainstay_apiserver::ApiServer;
 use mainstay_core::{
     plan::{Guard, Step, record::Record},
@@ -37,6 +40,7 @@ pub(super) struct EventLog {
 }
 
 /// What was printed of an incident that lasts.
+#[derive(Default)]
 struct ShownIncident {
     /// Its policy, or its network with the condition.
     owner: String,
@@ -160,13 +164,7 @@ impl EventLog {
             (None, "Unknown" | "Healthy") if lasted < UNKNOWN_FOR => return,
             (None, _) => {
                 let (owner, title) = (owner.to_owned(), account.title());
-                self.shown.push(ShownIncident {
-                    owner,
-                    replicas: BTreeSet::new(),
-                    title,
-                    parts: BTreeMap::new(),
-                    lasts: true,
-                });
+                self.shown.push(ShownIncident { owner, title, ..ShownIncident::default() });
                 self.shown.len() - 1
             }
         };
@@ -234,7 +232,7 @@ impl EventLog {
                 self.outcome.paged.get_or_insert(format!("a person was paged about {pod}"));
             }
             (Phase::Succeeded, _) => {
-                let since = |at: i64| seconds(at - Timestamp::now().as_millisecond()) + self.seconds();
+                let since = |at: i64| float(at - Timestamp::now().as_millisecond()) / 1_000.0 + self.seconds();
                 let (detected, acted) = (since(spec.detected_at), since(status.acted_at.unwrap_or(0)));
                 self.outcome.healed = Some(format!(
                     "repaired {pod} in {:.1} s (detected after {detected:.1}, {} accepted after {acted:.1})",
@@ -245,9 +243,4 @@ impl EventLog {
             _ => {}
         }
     }
-}
-
-#[expect(clippy::cast_precision_loss, reason = "minutes of milliseconds")]
-fn seconds(millis: i64) -> f64 {
-    millis as f64 / 1_000.0
 }

@@ -21,7 +21,8 @@ use mainstay_signer::registry::Identity;
 use mainstay_signing::{Boot, Pod, signing};
 use parking_lot::{Mutex, MutexGuard};
 use serde_json::json;
-use tokio::{task::AbortHandle, time::Instant};
+use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{
     answers::{Node, answer, repairs::find_repair, rpc_error},
@@ -115,6 +116,7 @@ pub(super) struct Script {
     pub symptoms: Arc<Symptoms>,
 }
 
+#[derive(Default)]
 struct Process {
     name: String,
     machine: String,
@@ -125,28 +127,12 @@ struct Process {
     container: Option<Container>,
     started: Option<Instant>,
     listeners: Vec<TcpListener>,
+    tasks: Vec<AbortOnDropHandle<()>>,
     /// The task at each port; `None` while the port is closed.
-    servers: BTreeMap<SocketAddr, Option<AbortHandle>>,
-    tasks: Vec<AbortHandle>,
+    servers: BTreeMap<SocketAddr, Option<AbortOnDropHandle<()>>>,
 }
 
 impl Process {
-    fn new(name: String, machine: String, software: Software, listeners: Vec<TcpListener>) -> Self {
-        let (condition, symptoms, tasks) = (Condition::Well, Arc::default(), Vec::new());
-        Self {
-            name,
-            machine,
-            software,
-            condition,
-            symptoms,
-            container: None,
-            started: None,
-            listeners,
-            servers: BTreeMap::new(),
-            tasks,
-        }
-    }
-
     fn is_ready(&self, now: Instant) -> bool {
         self.started.is_some_and(|started| now >= started + STARTS) && !self.symptoms.always(&RequestFault::Refuse)
     }
@@ -156,9 +142,9 @@ impl Process {
     }
 }
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        self.tasks.iter().chain(self.servers.values().flatten()).for_each(AbortHandle::abort);
+impl Running {
+    fn find(&self, name: &str) -> Option<&Process> {
+        self.processes.values().find(|process| process.name == name)
     }
 }
 
@@ -191,7 +177,7 @@ impl Machines {
         let state = &mut *self.state();
         let Script { name, software, machine, container, condition, symptoms } = script;
         let process = state.processes.entry(key.to_owned());
-        let process = process.or_insert_with(|| Process::new(name, String::new(), software, Vec::new()));
+        let process = process.or_insert_with(|| Process { name, software, ..Process::default() });
         if process.machine != machine
             || process.container.as_ref() != Some(&container)
             || process.symptoms != symptoms
@@ -266,24 +252,19 @@ impl Machines {
     /// Changes the condition of a node, given its former condition, its height and the time. Returns whether the node
     /// exists.
     pub fn set(&self, name: &str, condition: impl Fn(Condition, u64, u64) -> Condition) -> bool {
-        let (mut state, now) = (self.state(), self.now());
-        let chain = state.chain.clone();
-        let found = state.processes.values_mut().find(|process| process.name == name);
-        let height = |software| chain.height(software, now);
-        let changed = found.map(|process| {
-            process.condition = condition(process.condition, height(process.software), now);
-            (process.software, process.condition == Condition::Well)
-        });
-        if let Some((software, votes)) = changed {
-            state.votes.set(name, votes, height(software));
-        }
-        changed.is_some()
+        let Running { chain, processes, votes, .. } = &mut *self.state();
+        let Some(process) = processes.values_mut().find(|process| process.name == name) else { return false };
+        let now = self.now();
+        let height = chain.height(process.software, now);
+        process.condition = condition(process.condition, height, now);
+        votes.set(name, process.condition == Condition::Well, height);
+        true
     }
 
     /// Lets no connection reach a node on loopback, until [`Self::reopen`]. Returns whether the node exists.
     pub(super) fn cut_off(&self, name: &str) -> bool {
         for process in self.state().processes.values_mut().filter(|process| process.name == name) {
-            process.servers.values_mut().filter_map(Option::take).for_each(|server| server.abort());
+            process.servers.values_mut().for_each(|server| *server = None);
         }
         // For the connections that are open.
         self.hang(name)
@@ -299,12 +280,12 @@ impl Machines {
     }
 
     /// Serves a pod at a socket.
-    fn listen(&self, uid: &str, listener: TcpListener) -> Option<(SocketAddr, Option<AbortHandle>)> {
+    fn listen(&self, uid: &str, listener: TcpListener) -> Option<(SocketAddr, Option<AbortOnDropHandle<()>>)> {
         listener.set_nonblocking(true).ok()?;
         let (address, listener) = (listener.local_addr().ok()?, tokio::net::TcpListener::from_std(listener).ok()?);
         let router = Router::new().fallback(Self::serve).with_state((self.clone(), uid.to_owned()));
         let server = async { drop(axum::serve(listener, router).await) };
-        Some((address, Some(tokio::spawn(server).abort_handle())))
+        Some((address, Some(AbortOnDropHandle::new(tokio::spawn(server)))))
     }
 
     /// Halts or resumes the chains.
@@ -326,18 +307,12 @@ impl Machines {
     /// Disconnects the machine of a node from everything except the peers of its chain. Returns whether the node exists.
     pub fn lose(&self, name: &str) -> bool {
         let mut state = self.state();
-        let machine = state.processes.values().find(|process| process.name == name);
-        let machine = machine.map(|process| process.machine.clone());
+        let machine = state.find(name).map(|process| process.machine.clone());
         machine.map(|machine| state.lost.insert(machine)).is_some()
     }
 
     pub(super) fn used(&self, name: &str) -> f64 {
-        let state = self.state();
-        state
-            .processes
-            .values()
-            .find(|process| process.name == name)
-            .map_or(0.0, |process| process.condition.used(self.now()))
+        self.state().find(name).map_or(0.0, |process| process.condition.used(self.now()))
     }
 
     /// Ends the signer of a member without a warning. It starts again at once, with its files.
@@ -484,8 +459,7 @@ impl signer::Chain for Machines {
 
     fn is_connected(&self, member: &str) -> bool {
         let (state, name) = (self.state(), format!("signer-{member}-0"));
-        let process = state.processes.values().find(|process| process.name == name);
-        process.is_some_and(|process| !state.lost.contains(&process.machine))
+        state.find(&name).is_some_and(|process| !state.lost.contains(&process.machine))
     }
 }
 

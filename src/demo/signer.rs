@@ -23,8 +23,7 @@ pub trait Chain: Send + Sync + 'static {
     fn next(&self) -> u64;
     fn signed(&self, signature: Signature);
     /// Whether a member's signer can reach the API server.
-    fn is_connected(&self, member: &str) -> bool {
-        let _ = member;
+    fn is_connected(&self, _member: &str) -> bool {
         true
     }
 

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use mainstay_core::encoding;
 use sha2::{Digest, Sha256};
 
 use crate::machine::IDENTITY;
@@ -19,10 +20,8 @@ pub(super) struct Votes {
 
 /// The public key of a validator. That of the signers is in the name of their identity.
 pub(super) fn key(name: &str) -> Vec<u8> {
-    let Some((_, key)) = name.split_once('.').filter(|_| name == IDENTITY) else {
-        return Sha256::digest(name).to_vec();
-    };
-    (0..key.len()).step_by(2).filter_map(|at| u8::from_str_radix(&key[at..at + 2], 16).ok()).collect()
+    let written = name.split_once('.').filter(|_| name == IDENTITY).and_then(|(_, key)| encoding::hex(key));
+    written.unwrap_or_else(|| Sha256::digest(name).to_vec())
 }
 
 impl Votes {

@@ -9,6 +9,7 @@ use mainstay_apiserver::controllers::{Container, ContainerState, Runtime};
 use mainstay_signing::Pod;
 use serde_json::{Value, json};
 use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
 
 use super::{Addressing, MISSED, Machines, POD_NETWORK, Process, Running, sidecar_of};
 use crate::{
@@ -58,7 +59,7 @@ impl Runtime for Machines {
             let height = self.state().chain.height(software, self.now());
             self.state().votes.add(&name, height);
         }
-        self.state().processes.insert(uid, Process::new(name, machine, software, listeners));
+        self.state().processes.insert(uid, Process { name, machine, software, listeners, ..Process::default() });
         true
     }
 
@@ -70,25 +71,22 @@ impl Runtime for Machines {
             address = Ipv4Addr::from_bits(POD_NETWORK.to_bits() + 1 + given).into();
             state.addresses.insert(address.to_string(), uid.clone());
         }
-        let chain = state.chain.clone();
-        if let Some(process) = state.processes.get_mut(&uid) {
-            process.started = Some(Instant::now());
-            if process.container.is_some() {
-                return address;
-            }
-            let missed = chain.height(process.software, now).saturating_sub(MISSED);
-            process.condition = Condition::CatchesUp(missed, now);
-            let (name, height) = (process.name.clone(), chain.height(process.software, now));
-            state.votes.set(&name, true, height);
-            let Some(process) = state.processes.get_mut(&uid) else { return address };
-            for listener in std::mem::take(&mut process.listeners) {
-                process.servers.extend(self.listen(&uid, listener));
-            }
-            if process.software == Software::Signer {
-                let member = text(&pod["metadata"]["labels"]["member"]);
-                let gate = self.clone().gate(Pod { member, uid, node: process.machine.clone() });
-                process.tasks.push(tokio::spawn(gate).abort_handle());
-            }
+        let Running { chain, processes, votes, .. } = &mut *state;
+        let Some(process) = processes.get_mut(&uid) else { return address };
+        process.started = Some(Instant::now());
+        if process.container.is_some() {
+            return address;
+        }
+        let height = chain.height(process.software, now);
+        process.condition = Condition::CatchesUp(height.saturating_sub(MISSED), now);
+        votes.set(&process.name, true, height);
+        for listener in std::mem::take(&mut process.listeners) {
+            process.servers.extend(self.listen(&uid, listener));
+        }
+        if process.software == Software::Signer {
+            let member = text(&pod["metadata"]["labels"]["member"]);
+            let gate = self.clone().gate(Pod { member, uid, node: process.machine.clone() });
+            process.tasks.push(AbortOnDropHandle::new(tokio::spawn(gate)));
         }
         address
     }

@@ -74,9 +74,9 @@ pub(super) struct Hosts {
     api: ApiServer,
     began: Instant,
     /// Set later, because the signers on them are clients of the API server.
-    machines: OnceLock<Machines>,
-    others: Mutex<BTreeMap<String, Router>>,
-    notices: Mutex<Vec<Notice>>,
+    pub machines: OnceLock<Machines>,
+    pub others: Mutex<BTreeMap<String, Router>>,
+    pub notices: Mutex<Vec<Notice>>,
 }
 
 impl Hosts {
@@ -85,20 +85,8 @@ impl Hosts {
         Self { environment, api, began: Instant::now(), machines, others, notices }
     }
 
-    pub fn attach(&self, machines: Machines) {
-        self.machines.get_or_init(|| machines);
-    }
-
-    pub fn serve(&self, host: &str, routes: Router) {
-        self.others.lock().insert(host.to_owned(), routes);
-    }
-
     pub fn elapsed(&self) -> Duration {
         self.began.elapsed()
-    }
-
-    pub fn notices_from(&self, first: usize) -> Vec<Notice> {
-        self.notices.lock().iter().skip(first).cloned().collect()
     }
 
     /// The answer of any host but the API server.
@@ -124,15 +112,16 @@ type Interceptor = Box<dyn FnMut(&Request<Bytes>) -> Option<Interference> + Send
 
 /// The connection of one process to all hosts.
 #[derive(Clone)]
-pub(super) struct Link(Arc<LinkState>);
+pub(super) struct Link(pub Arc<LinkState>);
 
-struct LinkState {
+pub(super) struct LinkState {
     hosts: Arc<Hosts>,
-    faults: Faults,
-    killed: CancellationToken,
-    interceptor: Mutex<Option<Interceptor>>,
+    pub faults: Faults,
+    /// Once it is cancelled, nothing more is sent.
+    pub killed: CancellationToken,
+    pub interceptor: Mutex<Option<Interceptor>>,
     /// `None` if they are not recorded.
-    api_requests: Mutex<Option<Vec<ApiRequest>>>,
+    pub api_requests: Mutex<Option<Vec<ApiRequest>>>,
 }
 
 impl Link {
@@ -144,27 +133,6 @@ impl Link {
             interceptor: Mutex::default(),
             api_requests: Mutex::new(Some(Vec::new())),
         }))
-    }
-
-    pub fn faults(&self) -> &Faults {
-        &self.0.faults
-    }
-
-    /// Once it is cancelled, nothing more is sent.
-    pub fn killed(&self) -> &CancellationToken {
-        &self.0.killed
-    }
-
-    pub fn intercept(&self, interceptor: Interceptor) {
-        *self.0.interceptor.lock() = Some(interceptor);
-    }
-
-    pub fn api_requests(&self) -> Vec<ApiRequest> {
-        self.0.api_requests.lock().clone().unwrap_or_default()
-    }
-
-    pub fn stop_recording(&self) {
-        *self.0.api_requests.lock() = None;
     }
 
     async fn send(self, mut request: Request<Bytes>) -> io::Result<Response<Body>> {

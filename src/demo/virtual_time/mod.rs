@@ -92,9 +92,9 @@ impl VirtualCluster {
         let api = ApiServer::new(move || clock.timestamp(), environment.random());
         let hosts = Arc::new(Hosts::new(api.clone(), environment));
         let machines = Machines::new(connect(&hosts)?, None, Addressing::InMemory, hosts.environment.timestamp());
-        hosts.attach(machines.clone());
+        hosts.machines.get_or_init(|| machines.clone());
         let disk_usage = DiskUsage::default();
-        hosts.serve(disk_usage::HOST, disk_usage.clone().routes(hosts.environment.clone()));
+        hosts.others.lock().insert(disk_usage::HOST.into(), disk_usage.clone().routes(hosts.environment.clone()));
         Ok(Self { api, machines, disk_usage, granted: Right::ALL.into(), hosts })
     }
 
@@ -123,7 +123,7 @@ impl VirtualCluster {
     /// Lets `routes` answer the requests to a host, at every port: a reference, a witness, a sink. It hides a pod of that
     /// address.
     pub fn serve(&self, host: &str, routes: Router) {
-        self.hosts.serve(host, routes);
+        self.hosts.others.lock().insert(host.to_owned(), routes);
     }
 
     /// The wall clock.
@@ -143,7 +143,7 @@ impl VirtualCluster {
 
     /// The same without the notices before this index.
     pub fn notices_from(&self, first: usize) -> Vec<Notice> {
-        self.hosts.notices_from(first)
+        self.hosts.notices.lock().iter().skip(first).cloned().collect()
     }
 
     /// Starts a replica with the flags of [`options`] and the sink [`SINK`].

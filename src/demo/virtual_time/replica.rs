@@ -18,7 +18,7 @@ use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 use tower::ServiceExt;
 
-use super::hosts::{ApiRequest, Interference, Link, kubeconfig};
+use super::hosts::{ApiRequest, Interference, Link, LinkState, kubeconfig};
 
 /// A running operator. Dropping it kills it.
 #[must_use = "dropping it kills the operator"]
@@ -29,7 +29,7 @@ pub struct Replica {
     pub dashboard: Router,
     /// What those pages are made of.
     pub source: Arc<dyn Source>,
-    link: Link,
+    link: Arc<LinkState>,
     terminate: CancellationToken,
     task: JoinHandle<Option<Result<(), RunError>>>,
 }
@@ -48,18 +48,18 @@ impl Replica {
         let dashboard = router(Arc::clone(&source), false);
         let terminate = CancellationToken::new();
         let running = operator.run_until(terminate.clone().cancelled_owned());
-        let task = tokio::spawn(link.killed().clone().run_until_cancelled_owned(running));
-        Ok(Self { routes, dashboard, source, link, terminate, task })
+        let task = tokio::spawn(link.0.killed.clone().run_until_cancelled_owned(running));
+        Ok(Self { routes, dashboard, source, link: link.0, terminate, task })
     }
 
     /// Like SIGKILL: it sends nothing more, and keeps its lease.
     pub fn kill(&self) {
-        self.link.killed().cancel();
+        self.link.killed.cancel();
     }
 
     /// Whether it was killed, or has exited.
     pub fn has_ended(&self) -> bool {
-        self.link.killed().is_cancelled() || self.task.is_finished()
+        self.link.killed.is_cancelled() || self.task.is_finished()
     }
 
     /// Like SIGTERM. Waits until it has exited.
@@ -70,22 +70,22 @@ impl Replica {
 
     /// Faults of the API server that only this replica meets.
     pub fn api_faults(&self) -> &Faults {
-        self.link.faults()
+        &self.link.faults
     }
 
     /// From now on, `interceptor` decides about each of its requests, to any host. `None` lets one pass.
     pub fn intercept(&self, interceptor: impl FnMut(&Request<Bytes>) -> Option<Interference> + Send + 'static) {
-        self.link.intercept(Box::new(interceptor));
+        *self.link.interceptor.lock() = Some(Box::new(interceptor));
     }
 
     /// Its requests that have reached the API server, in that order.
     pub fn api_requests(&self) -> Vec<ApiRequest> {
-        self.link.api_requests()
+        self.link.api_requests.lock().clone().unwrap_or_default()
     }
 
     /// Keeps none of its requests: those of a month would take gigabytes.
     pub fn stop_recording(&self) {
-        self.link.stop_recording();
+        *self.link.api_requests.lock() = None;
     }
 
     /// The answer of its routes, or else of its dashboard, to a GET.
