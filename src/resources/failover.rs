@@ -298,6 +298,7 @@ pub struct InitOrder {
 }
 
 /// A key that has signed before.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AdoptOrder {
@@ -307,12 +308,10 @@ pub struct AdoptOrder {
     pub floor: i64,
     /// The height (or slot) after which the key has signed nothing. If the chain has a later signature, no term begins and the
     /// key is disabled. Default: the block in progress when the order is executed, at most the floor.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub head: Option<i64>,
     /// Uid of the active signer's pod by the record, if the user confirms that this pod has stopped for good. The floor is
     /// then the highest height that it signed, and may be below its ceiling.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 36))]
     pub pod_uid: Option<String>,
     /// The user's confirmation that no process with this key runs anywhere.

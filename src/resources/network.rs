@@ -9,6 +9,7 @@ use serde_with::skip_serializing_none;
 use super::{DeclaredUpgrade, Duration, Governance, Witnesses, policy::Budget};
 
 /// One chain: its identity, the namespaces that may use it, and external reference nodes.
+#[skip_serializing_none]
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[kube(
     group = "mainstay.dev",
@@ -37,7 +38,6 @@ pub struct NetworkSpec {
     /// The family of software that the nodes run. Presets and available sources follow from it.
     pub family: Family,
     /// The software of its nodes, for a chain that no family describes: `{name: bitcoin}`, or all of your own.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<Box<crate::ClientSpec>>,
     /// The chain's own identifier, verified on every node and reference. A node of another chain is a
     /// configuration error and never restarted. `CometBFT`: the chain id; Ethereum execution: the chain id in decimal
@@ -50,7 +50,6 @@ pub struct NetworkSpec {
     #[serde(default = "default_block_time")]
     pub block_time: Duration,
     /// When the chain makes blocks. Default: as its `client` says, or else `Regular`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub blocks: Option<crate::BlockTiming>,
     /// Namespaces whose policies may use this network and act on its nodes, and whose nodes vote on its head. Empty: none.
     #[serde(default)]
@@ -79,7 +78,6 @@ pub struct NetworkSpec {
     pub declared_upgrades: Vec<DeclaredUpgrade>,
     /// Maximum number of concurrent disruptive actions on this chain, over all policies and namespaces. 0: none. Default: 1,
     /// but failovers do not wait, nor do pods that do no work and follow a successful trial restart.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0, max = 1000))]
     pub max_concurrent: Option<i32>,
     /// Maximum number of actions per time on this chain, over all policies and namespaces, in addition to their own budgets.
@@ -87,10 +85,8 @@ pub struct NetworkSpec {
     #[schemars(length(max = 4))]
     pub budget: Vec<Budget>,
     /// Independent observers outside the cluster.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub witnesses: Option<Witnesses>,
     /// Follows proposals, upgrades and slashing parameters. It needs the family `CometBFT` and a reference with `rest`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub governance: Option<Governance>,
 }
 
@@ -154,6 +150,7 @@ pub struct NetworkReference {
 
 /// Observed state of the network. Updated at most once a minute, and whenever a condition changes.
 #[skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NetworkStatus {
@@ -168,14 +165,11 @@ pub struct NetworkStatus {
     /// The last planned upgrade that the chain has reached.
     pub last_upgrade: Option<UpgradeStatus>,
     /// The last response of each reference.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub references: Vec<ReferenceStatus>,
     /// What is wrong with the chain now, the most urgent first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incidents: Vec<crate::IncidentStatus>,
     /// `Ready`, `HeadKnown`, `ChainStalled`, `Diverged`, `Upgrading`, `ClockSkew`;
     /// `BlockTimeMismatch` and those of upgrades, forecasts, witnesses and governance exist only while they are true.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
 }

@@ -5,6 +5,7 @@ use mainstay_resources::{
     policy::{Backoff, Failover, Job, Remediation, Reroute, Restart, Role, Standby},
 };
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::{
     ClearPacketsStep, DialPeersStep, GrowStep, MemoryStep, MoveStep, ResyncStep, RolloutStep, UpgradeStep,
@@ -19,34 +20,27 @@ const JOB: Defaults = Defaults { within: HOUR, attempts: 1, cooldown: HOUR, fact
 const FAILOVER_WITHIN: u64 = 120_000;
 
 /// The allowed steps, gentlest first.
+#[skip_serializing_none]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Escalation {
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub switch_upstream: Option<UpstreamStep>,
+    #[serialize_always]
     pub reroute: Option<RerouteStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dial_peers: Option<DialPeersStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clear_packets: Option<ClearPacketsStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub grow: Option<GrowStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub memory: Option<MemoryStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub upgrade: Option<UpgradeStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout: Option<RolloutStep>,
+    #[serialize_always]
     pub restart: Option<RestartStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub r#move: Option<MoveStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resync: Option<ResyncStep>,
-    #[serde(default)]
+    #[serialize_always]
     pub job: Option<JobStep>,
-    #[serde(default)]
+    #[serialize_always]
     pub failover: Option<FailoverStep>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub standby: Option<Standby>,
     pub page: bool,
 }

@@ -7,6 +7,7 @@ use serde_with::skip_serializing_none;
 
 /// What Mainstay remembers across its restarts. It is not meant for other programs. Times are milliseconds before `writtenAt`.
 #[skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct PolicyHistory {
@@ -15,10 +16,8 @@ pub struct PolicyHistory {
     /// Since when the policy has been watched.
     pub watched_since: i64,
     /// Those with something to remember, at most 256. The others were healthy.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<StoredReplica>,
     /// The open outages with their pages, at most 256.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<StoredOutage>,
     /// Since when no pod has worked.
     pub idle_since: Option<i64>,
@@ -27,7 +26,6 @@ pub struct PolicyHistory {
     /// The last height after which the network needed unusually long for a block.
     pub slow_block_after: Option<i64>,
     /// The replicas that the condition `Recurring` names.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub recurring: Vec<String>,
     /// The late packet that has waited longest for a relayer.
     pub late_packet: Option<LatePacket>,
@@ -47,16 +45,15 @@ pub struct LatePacket {
 
 /// The past of one replica.
 #[skip_serializing_none]
+#[serde_with::apply(Vec => #[serde(skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 pub struct StoredReplica {
     /// As in `spec.target.slot` of a remediation.
     pub replica: String,
     /// Its times without work.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub losses: Vec<StoredLosses>,
     /// The start and the end of its last two periods of work, the newest first.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub work: Vec<i64>,
     /// The key that it signs with.
     pub key: Option<StoredKey>,
@@ -64,7 +61,6 @@ pub struct StoredReplica {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub idle_client: bool,
     /// Its last two kills for lack of memory, in Unix milliseconds.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub memory_kills: Vec<i64>,
     /// Its pod, if it had one.
     pub pod: Option<StoredPod>,
@@ -98,6 +94,10 @@ pub struct StoredKey {
 
 /// What holds only for one pod. Most of it ends when a container restarts.
 #[skip_serializing_none]
+#[serde_with::apply(
+    Vec => #[serde(skip_serializing_if = "Vec::is_empty")],
+    bool => #[serde(skip_serializing_if = "std::ops::Not::not")],
+)]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -111,34 +111,26 @@ pub struct StoredPod {
     /// The seconds from its start to its first work, if they make its wait longer.
     pub start_took: Option<i64>,
     /// Its last crashes.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<i64>,
     /// Its last answer.
     pub answered_at: Option<i64>,
     /// Whether it had a recent block then.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub had_recent_block: bool,
     /// Whether it has ever done its work.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub has_worked: bool,
     /// Whether its newest period of work still lasted.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub works: bool,
     /// Whether it has been seen to start.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub saw_start: bool,
     /// When its port was last closed in that start.
     pub closed_at: Option<i64>,
     /// Its head, unless that kept up with the network.
     pub head: Option<StoredHead>,
     /// The rules that it breaches, beside those that `losses` stands for.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub breaches: Vec<StoredBreach>,
     /// The counters of its work, if one of them stands.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub counters: Vec<StoredCounter>,
     /// Its ages that Mainstay measures itself, such as `last_signed_age`.
-    #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ages: Vec<StoredAge>,
 }
 
@@ -210,6 +202,7 @@ pub struct StoredAge {
 
 /// The outage of one replica, which owns its page.
 #[skip_serializing_none]
+#[serde_with::apply(bool => #[serde(skip_serializing_if = "std::ops::Not::not")])]
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase", default)]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
@@ -236,13 +229,10 @@ pub struct StoredOutage {
     #[serde(skip_serializing_if = "String::is_empty")]
     pub advice: String,
     /// Whether the cause needs a person.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lasting: bool,
     /// Whether the cause is a guess.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub guess: bool,
     /// Whether the pod may have a signing key.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub may_sign: bool,
     /// `Notice`, `Own`, `OfStep` or `Shared`; missing while none is due.
     #[serde(skip_serializing_if = "String::is_empty")]
@@ -253,7 +243,6 @@ pub struct StoredOutage {
     /// When the page of a network or of another policy last covered it.
     pub covered_at: Option<i64>,
     /// Whether it works in between.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub intermittent: bool,
     /// `Crashes` or `Failures`, if one pod has these again and again.
     #[serde(skip_serializing_if = "String::is_empty")]

@@ -16,6 +16,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::LabelSelector;
 use kube::{CustomResource, KubeSchema};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, QuorumGuard, Schedule, Storm, Window};
@@ -42,6 +43,7 @@ pub use telemetry::{
 const TIME: &str = "^[0-9]{1,6}(ms|s|m|h)$";
 
 /// When a set of pods is healthy, and what Mainstay may do when one is not.
+#[skip_serializing_none]
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[kube(
     group = "mainstay.dev",
@@ -102,7 +104,6 @@ pub struct NodeHealthPolicySpec {
     #[schemars(range(min = -1000, max = 1000))]
     pub priority: i32,
     /// The software of its pods, such as `{name: horcrux}`, whose metrics show their work. Default for nodes: the Network's.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<Box<crate::ClientSpec>>,
     /// Sources in addition to the preset's; a source of the same name replaces the preset's.
     #[serde(default)]
@@ -117,7 +118,6 @@ pub struct NodeHealthPolicySpec {
     pub rules: Vec<HealthRule>,
     /// Name of the pods' volume that holds the chain. Default: their only claim, or the one named `data`, `storage`,
     /// `chain-data`, `ledger` or `datadir`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub volume: Option<String>,
     /// Names of ephemeral volumes, such as an `emptyDir`, whose data a step may drop. No step removes a pod that has chain data or
@@ -127,15 +127,12 @@ pub struct NodeHealthPolicySpec {
     pub disposable_volumes: Vec<String>,
     /// States that settings which Mainstay cannot read, in a `ConfigMap`, a Secret or a file, do not make these pods sign, so that
     /// `move` and `resync` may act. It does not count against a key that a pod shows. Default: false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub without_keys: Option<bool>,
     /// For a validator client of Ethereum: states that all its instances sign through the same Web3Signer or Dirk, and that all
     /// instances of a Web3Signer share one slashing database, so that `move` and `standby` may act. Default: false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub shared_slashing_protection: Option<bool>,
     /// States that the rollup has no other sequencer, in this cluster or elsewhere, so that a stopped one may be restarted.
     /// Default: false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub only_sequencer: Option<bool>,
     /// Lines in addition to the known ones, which are looked for in the termination message of an unhealthy pod and, with the
     /// chart's `logs.enabled`, in the end of its log.
@@ -143,15 +140,12 @@ pub struct NodeHealthPolicySpec {
     #[schemars(length(max = 32))]
     pub log_lines: Vec<LogLine>,
     /// What follows from an unusual value of a signal without a threshold; never an action. Default: `Notify`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub anomalies: Option<Anomalies>,
     /// Shortens the `for` of critical rules to a quarter of the downtime after which the chain jails a validator, but not
     /// below 30s. It needs `governance` in the network. Default: false.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub adapt_to_slashing: Option<bool>,
     /// The escalation: the steps that Mainstay may take, least disruptive first. An omitted step is skipped. Default: the
     /// preset's.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub remediation: Option<Remediation>,
     /// Guards and limits. Omitted fields have the preset's values.
     #[serde(default)]

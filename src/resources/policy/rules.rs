@@ -37,7 +37,7 @@ pub struct HealthRule {
     #[x_kube(validation = Rule::new(known_rule()).message(unknown_rule().as_str()))]
     pub name: String,
     /// Remove the preset rule of this name. (Not `off`, which kubectl reads as `false` by YAML 1.1, even as a key.)
-    #[serde(default, skip_serializing_if = "is_false")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(description = "Remove the preset rule of this name.")]
     pub disabled: bool,
     /// The signal to evaluate.
@@ -144,10 +144,4 @@ fn is_duration(field: &str) -> String {
 
 fn is_percentage(field: &str) -> String {
     ends_with_one_of(field, "%")
-}
-
-// serde's `skip_serializing_if` passes a reference.
-#[expect(clippy::trivially_copy_pass_by_ref)]
-fn is_false(value: &bool) -> bool {
-    !*value
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
 /// Observed state of the targets, written by the leader on changes.
+#[serde_with::apply(Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")])]
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct NodeHealthPolicyStatus {
@@ -19,42 +20,31 @@ pub struct NodeHealthPolicyStatus {
     #[serde(default)]
     pub counts: Counts,
     /// The targets that are not healthy, at most 32.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub targets: Vec<TargetStatus>,
     /// The replicas that have not worked for a minute or have an alert, at most 32.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outages: Vec<OutageStatus>,
     /// What is wrong now, the most urgent first, at most 16.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub incidents: Vec<crate::IncidentStatus>,
     /// The last 20 incidents about which a person was paged, oldest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub paged_incidents: Vec<crate::PagedIncident>,
     /// Whether a pod that failed now would be restarted, re-routed, failed over and paged, as far as its role allows these.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub protection: Vec<Protection>,
     /// How long its pods may do no work before they are restarted, and why; at most 8 entries for each kind of failure.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub waits: Vec<RestartWait>,
     /// Whether a target has ever answered on the ports that the policy has now.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub answered_before: bool,
     /// The ports of sources that name none, where they are not the usual ones.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub learned_ports: Vec<LearnedPort>,
     /// The replicas that have ever shown voting power, validator keys or membership in a failover group. They are never moved
     /// or resynced. `*` stands for all, if there are more than 256.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub signers: Vec<String>,
     /// The validators that have had duties, and are down without them; at most 256.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub expected_duties: Vec<ExpectedDuty>,
     /// What `move` and `resync` have to know of a node that is down, for at most 256 replicas. A policy without these steps
     /// lists only those that have failed.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<ReplicaRecord>,
     /// For `rollout.rollbackTo`, the images that replicas have left within 6 hours; at most 256.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub former_images: Vec<FormerImage>,
     /// What Mainstay remembers across its restarts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -62,7 +52,6 @@ pub struct NodeHealthPolicyStatus {
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
     /// `VolumesLeft`, `RunningOut`, `Recurring`, `Forecast` and `Anomalous`.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[x_kube(merge_strategy = ListMerge::Map(vec!["type".into()]))]
     pub conditions: Vec<Condition>,
 }
@@ -180,35 +169,31 @@ pub struct Counts {
 
 /// A target that is not healthy.
 #[skip_serializing_none]
+#[serde_with::apply(String => #[serde(default, skip_serializing_if = "String::is_empty")])]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetStatus {
     /// The pod's name.
+    #[serde_with(skip_apply)]
     pub pod: String,
     /// Why it does not work, such as `Hung`, `DiskFull` or `UpgradeNeeded`.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause: String,
     /// The evidence for the cause, in plain words.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub cause_message: String,
     /// What a person can do about the cause.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub advice: String,
     /// Its health state.
+    #[serde_with(skip_apply)]
     pub verdict: String,
     /// Start of this health state.
     pub since: Option<Time>,
     /// The evidence for the health state.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub evidence: String,
     /// The next step, such as `restart` or `page`.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub next: String,
     /// The guard that blocks the next step.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub guard: String,
     /// Why it blocks the step.
-    #[serde(default, skip_serializing_if = "String::is_empty")]
     pub guard_message: String,
     /// When it stops blocking the step, if known.
     pub until: Option<Time>,

@@ -109,47 +109,42 @@ impl TelemetrySource {
 }
 
 /// An endpoint that needs only a port.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PortSource {
     /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
     pub path: Option<String>,
 }
 
 /// The RPC of a `CometBFT` node: `/status`, `/net_info` and more.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CometBftSource {
     /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
     pub path: Option<String>,
     /// The container port of the Cosmos REST API, for missed blocks, jail and planned upgrades.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub rest: Option<PortName>,
 }
 
 /// The JSON-RPC of a Solana validator.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, KubeSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SolanaSource {
     /// A container port of the target, by name or number. Default: the usual one, or else the declared one that answers.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<PortName>,
     /// Path of the API, if it is not at the root of the port, such as `/ext/bc/C/rpc`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), pattern(r"^/[^#? ]*$"))]
     pub path: Option<String>,
     /// The vote account of a validator, for its last vote and delinquency.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 32, max = 44))]
     #[x_kube(validation = Rule::new("self.matches('^[1-9A-HJ-NP-Za-km-z]+$')").message("a Solana address: 32 to 44 letters and digits in base 58"))]
     pub vote_account: Option<String>,
@@ -286,6 +281,7 @@ pub struct HttpJsonSource {
 }
 
 /// A named query.
+#[skip_serializing_none]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct PrometheusSource {
@@ -293,13 +289,11 @@ pub struct PrometheusSource {
     #[schemars(length(min = 1, max = 63))]
     pub query: String,
     /// The label of its series that contains the pod's name. Default: `pod`.
-    #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 63))]
     pub target_label: Option<String>,
     /// The highest age of a sample; 10s to 1h. Default: 150s, because Prometheus scrapes once a minute by default. Write at
     /// least two scrape intervals, and 30s more for `VictoriaMetrics`, which delays samples. For `head` the default is
     /// three times `every`: an older height would seem to lag.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub max_age: Option<Duration>,
 }
 

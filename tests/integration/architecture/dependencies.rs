@@ -20,6 +20,7 @@ const WITHOUT_IO: &[&str] = &[
     "serde",
     "serde-saphyr",
     "serde_json",
+    "serde_with",
     "sha2",
     "thiserror",
     "yaml_serde",

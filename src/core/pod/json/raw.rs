@@ -51,24 +51,20 @@ pub(super) struct OwnerReference {
     controller: Option<bool>,
 }
 
+#[serde_with::apply(_ => #[serde(deserialize_with = "or_default")])]
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Spec {
     pub node_name: Option<String>,
-    #[serde(deserialize_with = "or_default")]
     pub host_network: bool,
     pub termination_grace_period_seconds: Option<i64>,
     #[serde(skip)]
     pub containers: Vec<Container>,
     #[serde(skip)]
     pub init_containers: Vec<Container>,
-    #[serde(deserialize_with = "or_default")]
     pub ephemeral_containers: Vec<Container>,
-    #[serde(deserialize_with = "or_default")]
     pub readiness_gates: Vec<ReadinessGate>,
-    #[serde(deserialize_with = "or_default")]
     pub node_selector: BTreeMap<String, String>,
-    #[serde(deserialize_with = "or_default")]
     pub affinity: Affinity,
     #[serde(skip)]
     pub volumes: Vec<Volume>,
@@ -143,24 +139,18 @@ pub(super) struct ReadinessGate {
     pub condition_type: String,
 }
 
+#[serde_with::apply(_ => #[serde(deserialize_with = "or_default")])]
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Container {
-    #[serde(deserialize_with = "or_default")]
     pub restart_policy: String,
-    #[serde(deserialize_with = "or_default")]
     pub ports: Vec<Port>,
-    #[serde(deserialize_with = "or_default")]
     pub image: String,
-    #[serde(deserialize_with = "or_default")]
     pub name: String,
-    #[serde(deserialize_with = "or_default")]
     pub volume_mounts: Vec<Mount>,
-    #[serde(deserialize_with = "or_default")]
     pub resources: Resources,
     pub liveness_probe: Option<Box<KubeletProbe>>,
     pub startup_probe: Option<Box<KubeletProbe>>,
-    #[serde(deserialize_with = "or_default")]
     pub lifecycle: Lifecycle,
 }
 
@@ -180,21 +170,17 @@ pub(super) struct Port {
     pub protocol: String,
 }
 
+#[serde_with::apply(_ => #[serde(deserialize_with = "or_default")])]
 #[derive(Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub(super) struct Status {
-    #[serde(deserialize_with = "or_default")]
     pub phase: String,
     #[serde(rename = "podIP")]
     pub pod_ip: Option<String>,
     pub start_time: Option<Timestamp>,
-    #[serde(deserialize_with = "or_default")]
     pub conditions: Vec<Condition>,
-    #[serde(deserialize_with = "or_default")]
     pub container_statuses: Vec<ContainerStatus>,
-    #[serde(deserialize_with = "or_default")]
     pub init_container_statuses: Vec<ContainerStatus>,
-    #[serde(deserialize_with = "or_default")]
     pub ephemeral_container_statuses: Vec<ContainerStatus>,
 }
 
