@@ -2,16 +2,14 @@
 
 use std::{fmt, str::FromStr};
 
-use schemars::json_schema;
-use serde::{Deserialize, Serialize};
+use serde_with::{DeserializeFromStr, SerializeDisplay};
 
-use super::schema::inline_schema;
+use super::schema::{inline_schema, text_schema};
 
 /// A positive duration, written as a whole number and one unit (`ms`, `s`, `m` or `h`).
 ///
 /// One unit only: CEL's `duration()` would also accept mistakes such as `1h1h`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, SerializeDisplay, DeserializeFromStr)]
 pub struct Duration {
     millis: u64,
 }
@@ -80,20 +78,6 @@ impl FromStr for Duration {
     }
 }
 
-impl TryFrom<String> for Duration {
-    type Error = DurationError;
-
-    fn try_from(text: String) -> Result<Self, Self::Error> {
-        text.parse()
-    }
-}
-
-impl From<Duration> for String {
-    fn from(duration: Duration) -> Self {
-        duration.to_string()
-    }
-}
-
 impl fmt::Display for Duration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (value, unit) = match self.millis {
@@ -106,14 +90,7 @@ impl fmt::Display for Duration {
     }
 }
 
-inline_schema!(Duration, {
-    // A CEL rule instead of `pattern`, because a rule has a message.
-    json_schema!({
-        "type": "string",
-        "maxLength": 10,
-        "x-kubernetes-validations": [{"rule": format!("self.matches('{PATTERN}')"), "message": HELP}],
-    })
-});
+inline_schema!(Duration, text_schema(10, PATTERN, HELP));
 
 #[cfg(test)]
 mod tests {

@@ -19,3 +19,12 @@ macro_rules! inline_schema {
     };
 }
 pub(crate) use inline_schema;
+
+/// A string of one form. It has a CEL rule instead of `pattern`, because a rule has a message.
+pub(crate) fn text_schema(max_length: u32, pattern: &str, help: &str) -> schemars::Schema {
+    schemars::json_schema!({
+        "type": "string",
+        "maxLength": max_length,
+        "x-kubernetes-validations": [{"rule": format!("self.matches('{pattern}')"), "message": help}],
+    })
+}

@@ -2,19 +2,20 @@
 
 use std::{fmt, str::FromStr};
 
-use schemars::json_schema;
-use serde::{Deserialize, Serialize};
+use derive_more::Display;
+use serde_with::{DeserializeFromStr, SerializeDisplay};
 
-use super::schema::inline_schema;
+use super::schema::{inline_schema, text_schema};
 
 /// A number of bytes, in Kubernetes' notation.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, SerializeDisplay, DeserializeFromStr)]
 pub struct Size(pub u64);
 
 /// A whole percentage from 1 to 100.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(try_from = "String", into = "String")]
+#[derive(
+    Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Display, SerializeDisplay, DeserializeFromStr,
+)]
+#[display("{_0}%")]
 pub struct Percent(pub u8);
 
 const SIZE_HELP: &str = "write a size as Kubernetes does, such as 512Mi, 1.5Ti or 500G";
@@ -68,20 +69,6 @@ impl FromStr for Size {
     }
 }
 
-impl TryFrom<String> for Size {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        text.parse()
-    }
-}
-
-impl From<Size> for String {
-    fn from(size: Size) -> Self {
-        size.to_string()
-    }
-}
-
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let bytes = u128::from(self.0);
@@ -91,38 +78,18 @@ impl fmt::Display for Size {
     }
 }
 
-impl TryFrom<String> for Percent {
-    type Error = String;
+impl FromStr for Percent {
+    type Err = String;
 
-    fn try_from(text: String) -> Result<Self, String> {
+    fn from_str(text: &str) -> Result<Self, String> {
         let number = text.strip_suffix('%').and_then(|number| number.parse().ok());
         let percent = number.filter(|number| (1..=100).contains(number)).map(Self);
         percent.ok_or_else(|| format!("`{text:.40}` is not a percentage: {PERCENT_HELP}"))
     }
 }
 
-impl From<Percent> for String {
-    fn from(percent: Percent) -> Self {
-        percent.to_string()
-    }
-}
-
-impl fmt::Display for Percent {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}%", self.0)
-    }
-}
-
-fn text_schema(pattern: &str, help: &str) -> schemars::Schema {
-    json_schema!({
-        "type": "string",
-        "maxLength": 24,
-        "x-kubernetes-validations": [{"rule": format!("self.matches('{pattern}')"), "message": help}],
-    })
-}
-
-inline_schema!(Size, text_schema("^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$", SIZE_HELP));
-inline_schema!(Percent, text_schema("^(100|[1-9][0-9]?)%$", PERCENT_HELP));
+inline_schema!(Size, text_schema(24, "^[0-9]{1,19}([.][0-9]{1,3})?([KMGTP]i|[kMGTP])?$", SIZE_HELP));
+inline_schema!(Percent, text_schema(24, "^(100|[1-9][0-9]?)%$", PERCENT_HELP));
 
 #[cfg(test)]
 mod tests {
@@ -139,7 +106,7 @@ mod tests {
             ("1288490188800m", "1288490189"),
             ("0", "0"),
         ] {
-            assert_eq!(text.parse::<Size>().map(String::from).as_deref(), Ok(written));
+            assert_eq!(text.parse::<Size>().map(|size| size.to_string()).as_deref(), Ok(written));
         }
         for text in ["", "Gi", "-1Gi", "+1Gi", "1GB", "1gi", "1 Gi", "1.2.3", "99999999Pi", "1e99", "１Gi"] {
             assert!(text.parse::<Size>().is_err(), "{text}");

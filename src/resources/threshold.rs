@@ -2,6 +2,7 @@
 
 use std::{fmt, str::FromStr};
 
+use derive_more::Display;
 use schemars::json_schema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
@@ -153,11 +154,12 @@ inline_schema!(
 );
 
 /// How many of the other targets must be healthy: a whole number, or a percentage of all targets.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Display)]
 pub enum HealthyShare {
     /// A number of targets; it is never reduced.
     Count(u32),
     /// A percentage of all targets, 0 to 100.
+    #[display("{_0}%")]
     Percent(u8),
 }
 
@@ -175,15 +177,6 @@ impl FromStr for HealthyShare {
                 what: "share of the targets",
                 help: SHARE_HELP,
             })
-    }
-}
-
-impl fmt::Display for HealthyShare {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Count(count) => write!(f, "{count}"),
-            Self::Percent(percent) => write!(f, "{percent}%"),
-        }
     }
 }
 

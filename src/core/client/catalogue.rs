@@ -5,6 +5,7 @@
 
 use std::{collections::BTreeMap, sync::LazyLock};
 
+use derive_more::Deref;
 use mainstay_resources::ClientSpec;
 use serde::Deserialize;
 use serde_yaml::Mapping;
@@ -34,13 +35,14 @@ pub enum Software {
     Pyth,
 }
 
-#[derive(Debug, Default, Deserialize)]
+#[derive(Debug, Default, Deref, Deserialize)]
 #[serde(default, deny_unknown_fields, rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "the fields of a file")]
 pub struct Client {
     /// The name of its file, by which Networks and policies name it.
     pub id: String,
     /// The fields that a Network or a policy may have too.
+    #[deref]
     #[serde(flatten)]
     pub spec: ClientSpec,
     /// The id of the client whose fields it has, unless its own file has them.
@@ -123,14 +125,6 @@ pub struct Client {
     pub dirk_settings: Vec<String>,
     /// Whether no further setting can give it a key then.
     pub uses_only_its_signer: bool,
-}
-
-impl std::ops::Deref for Client {
-    type Target = ClientSpec;
-
-    fn deref(&self) -> &ClientSpec {
-        &self.spec
-    }
 }
 
 /// What its judgement was tried on.

@@ -1,7 +1,5 @@
 //! The catalogue of standard signals: one name, one unit and one meaning, whatever the chain.
 
-use std::fmt;
-
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 /// The unit of a signal.
@@ -196,7 +194,8 @@ const LONGEST: usize = 24;
 const PREFIX: &str = "custom/";
 
 /// The name of a signal that is not standard, including `custom/`.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Copy, derive_more::Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[debug("{}", self.as_str())]
 pub struct CustomName {
     bytes: [u8; PREFIX.len() + LONGEST],
     length: u8,
@@ -232,12 +231,6 @@ impl CustomName {
     fn as_str(&self) -> &str {
         // Contains only ASCII.
         std::str::from_utf8(&self.bytes[..usize::from(self.length)]).unwrap_or_default()
-    }
-}
-
-impl fmt::Debug for CustomName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.as_str())
     }
 }
 

@@ -35,7 +35,7 @@ pub enum Unknown {
     #[error("not observed yet")]
     NotYet,
     /// The age of the last observation (milliseconds).
-    #[error("last observed {} ago", Seconds(*.0))]
+    #[error("last observed {}.{} s ago", .0 / 1000, .0 % 1000 / 100)]
     Stale(u64),
     /// The endpoint did not answer, so values from its answer are unknown.
     #[error("no answer")]
@@ -93,9 +93,6 @@ pub enum Timeout {
     /// The port accepted the connection, so the path to it works.
     Answer,
 }
-
-/// Milliseconds, displayed as seconds.
-struct Seconds(u64);
 
 impl Poll {
     /// The head that a reference reports. While a reference is catching up, its head is not the network's, and it has no
@@ -180,11 +177,5 @@ impl Reading {
     /// The value, if it is a known whole number.
     pub fn whole(&self) -> Option<u64> {
         self.known().and_then(|sample| sample.value.whole())
-    }
-}
-
-impl fmt::Display for Seconds {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}.{} s", self.0 / 1000, self.0 % 1000 / 100)
     }
 }

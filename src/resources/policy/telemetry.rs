@@ -1,5 +1,6 @@
 //! Telemetry sources. Policies name ports and paths, never hosts.
 
+use derive_more::Display;
 use kube::KubeSchema;
 use schemars::{JsonSchema, json_schema};
 use serde::{Deserialize, Serialize};
@@ -298,7 +299,7 @@ pub struct PrometheusSource {
 }
 
 /// A container port, by name or number.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Display, Serialize)]
 #[serde(untagged)]
 pub enum PortName {
     /// By number.
@@ -329,15 +330,6 @@ impl PortName {
         match self {
             Self::Number(wanted) => wanted == number,
             Self::Name(wanted) => Some(wanted) == name.as_ref(),
-        }
-    }
-}
-
-impl std::fmt::Display for PortName {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Self::Number(number) => number.fmt(f),
-            Self::Name(name) => name.fmt(f),
         }
     }
 }

@@ -12,6 +12,7 @@ const WITHOUT_IO: &[&str] = &[
     "base64ct",
     "cronexpr",
     "csv",
+    "derive_more",
     "encoding_rs",
     "jiff",
     "mainstay-resources",

@@ -4,6 +4,7 @@ pub mod image;
 
 use std::fmt;
 
+use derive_more::Display;
 use mainstay_resources::{Family, NetworkSpec};
 use serde::{Deserialize, Serialize};
 
@@ -21,7 +22,8 @@ pub enum Activation {
 }
 
 /// An upgrade whose activation is known: from the chain's plan, a client's forks, or the Network.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Display)]
+#[display("{name} at {activation}")]
 pub struct Scheduled {
     pub name: String,
     pub activation: Activation,
@@ -68,12 +70,6 @@ impl fmt::Display for Activation {
             Self::Height(height) => write!(f, "height {height}"),
             Self::Time(time) => jiff::Timestamp::from_millisecond(time.0).unwrap_or_default().fmt(f),
         }
-    }
-}
-
-impl fmt::Display for Scheduled {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} at {}", self.name, self.activation)
     }
 }
 

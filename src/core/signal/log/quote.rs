@@ -1,7 +1,5 @@
 //! The few lines of a log that a person would read first.
 
-use std::fmt;
-
 use super::entries::{Entry, Level, Log};
 use crate::signal::{
     mask::mask_secrets,
@@ -12,8 +10,10 @@ use crate::signal::{
 const START: usize = 150;
 const END: usize = 250;
 
-/// At most three masked and printable lines. It cannot be serialized, so that it gets into no object.
-#[derive(Clone, PartialEq, Eq)]
+/// At most three masked and printable lines. It cannot be serialized, so that it gets into no object. Mainstay's own log
+/// gets no line either.
+#[derive(Clone, derive_more::Debug, PartialEq, Eq)]
+#[debug("{} lines", _0.len())]
 pub struct Quote(Vec<String>);
 
 impl Log {
@@ -53,12 +53,5 @@ impl Quote {
 
     pub fn to_text(&self, pod: &str) -> String {
         format!("Log of {pod}:\n| {}", self.0.join("\n| "))
-    }
-}
-
-/// Mainstay's own log gets no line either.
-impl fmt::Debug for Quote {
-    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(formatter, "{} lines", self.0.len())
     }
 }
