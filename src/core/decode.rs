@@ -1,8 +1,11 @@
 //! Text files as people and programs save them: UTF-8, UTF-16 or Windows-1252, with or without a byte order mark.
 
-use std::io::{self, Read};
+use std::{
+    borrow::Cow,
+    io::{self, Read},
+};
 
-use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
+use encoding_rs::{UTF_8, UTF_16BE, UTF_16LE, WINDOWS_1252};
 
 /// Why a file cannot be used as text.
 #[derive(Debug, thiserror::Error)]
@@ -26,32 +29,26 @@ pub fn read(from: impl Read, most: u64) -> Result<String, TextError> {
 }
 
 /// The text of a file; `None` if it is not a text file.
-pub fn decode(bytes: Vec<u8>) -> Option<String> {
-    let (encoding, mark) = Encoding::for_bom(&bytes).unwrap_or_else(|| (utf16(&bytes).unwrap_or(UTF_8), 0));
-    if encoding == UTF_8 {
-        return match String::from_utf8(bytes) {
-            Ok(mut text) => {
-                text.drain(..mark);
-                printable(text)
-            }
-            Err(other) => printable(WINDOWS_1252.decode(other.as_bytes()).0.into_owned()),
-        };
+pub fn decode(mut bytes: Vec<u8>) -> Option<String> {
+    let without_mark = match bytes[..] {
+        // The files read here begin with ASCII, whose other byte is 0 in UTF-16.
+        [1..=0x7f, 0, 1..=0x7f, 0, ..] => UTF_16LE,
+        [0, 1..=0x7f, 0, 1..=0x7f, ..] => UTF_16BE,
+        _ if str::from_utf8(&bytes).is_ok() => UTF_8,
+        _ => WINDOWS_1252,
+    };
+    // A byte order mark outranks that, and is removed.
+    let (text, encoding, is_malformed) = without_mark.decode(&bytes);
+    if text.contains('\0') || (is_malformed && encoding != UTF_8) {
+        return None;
     }
-    let (text, _, malformed) = encoding.decode(&bytes);
-    (!malformed).then(|| text.into_owned()).and_then(printable)
-}
-
-fn printable(text: String) -> Option<String> {
-    (!text.contains('\0')).then_some(text)
-}
-
-/// UTF-16 without a byte order mark: the files read here begin with ASCII, whose other byte is 0.
-fn utf16(bytes: &[u8]) -> Option<&'static Encoding> {
-    match bytes.first_chunk()? {
-        [1..=0x7f, 0, 1..=0x7f, 0] => Some(UTF_16LE),
-        [0, 1..=0x7f, 0, 1..=0x7f] => Some(UTF_16BE),
-        _ => None,
+    if let Cow::Owned(converted) = text {
+        return Some(converted);
     }
+    // UTF-8 is not copied, because a recording may be large.
+    let mark = bytes.len() - text.len();
+    bytes.drain(..mark);
+    String::from_utf8(bytes).ok()
 }
 
 #[cfg(test)]
@@ -76,6 +73,12 @@ mod tests {
         ] {
             assert_eq!(decode(bytes.clone()).as_deref(), Some(TEXT), "{bytes:?}");
         }
+    }
+
+    #[test]
+    fn wrong_byte_is_replaced_in_marked_utf8_and_refused_in_utf16() {
+        assert_eq!(decode(b"\xef\xbb\xbfa\xf6".to_vec()).as_deref(), Some("a\u{fffd}"));
+        assert_eq!(decode(b"\xff\xfea\0b".to_vec()), None);
     }
 
     #[test]

@@ -5,6 +5,7 @@ use std::fmt;
 use derive_more::Display;
 
 use super::Signal;
+use crate::encoding;
 
 /// Facts about the chain; empty if the source provides none.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -124,14 +125,7 @@ impl Hash {
 
     /// Parses hexadecimal digits, with or without `0x`.
     pub fn of_hex(text: &str) -> Option<Self> {
-        let digits = text.strip_prefix("0x").unwrap_or(text).as_bytes();
-        if !digits.len().is_multiple_of(2) || digits.len() > 64 {
-            return None;
-        }
-        let digit = |byte: u8| char::from(byte).to_digit(16).and_then(|digit| u8::try_from(digit).ok());
-        let bytes: Option<Vec<u8>> =
-            digits.as_chunks::<2>().0.iter().map(|pair| Some((digit(pair[0])? << 4) | digit(pair[1])?)).collect();
-        Self::of_bytes(&bytes?)
+        Self::of_bytes(&encoding::hex(text.strip_prefix("0x").unwrap_or(text))?)
     }
 
     pub const fn bytes(&self) -> &[u8; 32] {

@@ -15,6 +15,7 @@ const WITHOUT_IO: &[&str] = &[
     "derive_more",
     "encoding_rs",
     "jiff",
+    "json-patch",
     "mainstay-resources",
     "postcard",
     "regex",

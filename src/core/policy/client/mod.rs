@@ -11,7 +11,7 @@ use std::sync::Arc;
 use mainstay_resources::ClientSpec;
 pub use metric_query::{LabelValue, MetricQuery, Term};
 pub use requests::{Request, fill_in_height};
-use serde_json::{Value, json};
+use serde_json::json;
 pub use work::{Counter, WorkMetrics};
 
 use super::{Policy, Problem, validate_sources::path};
@@ -42,7 +42,8 @@ impl ClientPlan {
             ));
         }
         let mut fields = json!(base);
-        overwrite(&mut fields, json!(written));
+        // Field by field; a list is replaced as a whole.
+        json_patch::merge(&mut fields, &json!(written));
         let spec: ClientSpec =
             serde_json::from_value(fields).map_err(|error| Problem::new(PLACE, error.to_string()))?;
         if spec.port.is_none()
@@ -61,18 +62,6 @@ impl ClientPlan {
 
     pub fn shipped(name: &str) -> Result<Arc<Self>, Problem> {
         Self::validate(&ClientSpec { name: name.into(), ..ClientSpec::default() }, None)
-    }
-}
-
-/// Field by field; a list is replaced as a whole.
-fn overwrite(base: &mut Value, written: Value) {
-    match (base, written) {
-        (Value::Object(base), Value::Object(fields)) => {
-            for (name, field) in fields {
-                overwrite(base.entry(name).or_insert(Value::Null), field);
-            }
-        }
-        (base, written) => *base = written,
     }
 }
 
