@@ -13,7 +13,10 @@ use mainstay_core::{
 };
 use serde_json::json;
 
-use crate::{recording::SIGNED, simulation::Recording};
+use crate::{
+    recording::{SIGNED, pace::Pace},
+    simulation::Recording,
+};
 
 /// The result as text or as JSON. The error says what is wrong with the recording.
 pub fn replay(slashing: Slashing, recording: &Recording, as_json: bool) -> Result<String, String> {
@@ -92,9 +95,7 @@ fn closest<'a>(
 
 /// Pauses of more than twenty times the usual time between blocks. A recording has no heights that could show more.
 fn gaps(blocks: &[i64]) -> impl Iterator<Item = [i64; 2]> {
-    let mut intervals: Vec<_> = blocks.windows(2).map(|pair| pair[1] - pair[0]).collect();
-    intervals.sort_unstable();
-    let usual = intervals.get(intervals.len() / 2).copied().unwrap_or_default();
+    let usual = Pace::of(blocks.iter().copied()).spacing;
     blocks.windows(2).map(|pair| [pair[0], pair[1]]).filter(move |[from, to]| (to - from) / 20 > usual)
 }
 

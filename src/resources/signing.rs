@@ -6,6 +6,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_with::skip_serializing_none;
 
+use crate::reported::ConditionReason;
+
 /// One consensus key of one chain. Its name is `CHAIN_ID.PUBLIC_KEY`, with the key in hexadecimal digits, so that there is
 /// only one object per key. Only administrators create and delete it.
 #[derive(CustomResource, KubeSchema, Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -297,21 +299,15 @@ fn open(schema: &mut schemars::Schema) {
 
 impl SigningBlock {
     /// The reason that conditions and alerts show.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Proof => "Proof",
-            Self::ChainNeedsUs => "ChainNeedsUs",
-        }
+    pub fn name(self) -> &'static str {
+        ConditionReason::from(self).name()
     }
 }
 
 impl SigningShut {
     /// The reason that conditions and alerts show.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Foreign => "Foreign",
-            Self::Punished => "Punished",
-        }
+    pub fn name(self) -> &'static str {
+        ConditionReason::from(self).name()
     }
 
     /// The message for operators.

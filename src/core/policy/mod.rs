@@ -138,7 +138,7 @@ pub struct Written {
 
 impl Written {
     pub const fn has_no_restart_limit(self) -> bool {
-        !(self.attempts || self.cooldown || self.budget || self.budget_per_target || self.storm)
+        !self.counts_steps()
     }
 }
 

@@ -7,7 +7,7 @@ use mainstay_resources::{
 };
 use serde::{Deserialize, Serialize};
 
-use super::{BudgetLimit, ClientPlan};
+use super::{BudgetLimit, ClientPlan, validate_sources::is_hex};
 use crate::policy::upgrade::Declared;
 
 /// A gap of so many average block times comes by chance once in 500 million blocks.
@@ -107,7 +107,7 @@ fn check_witnesses(Witnesses { parties, endpoints, heartbeats }: &Witnesses) -> 
     }
     let mut seen = std::collections::BTreeSet::new();
     for (name, key) in parties.iter().flat_map(|party| party.keys.iter().map(|key| (&party.name, key))) {
-        if key.len() != 64 || !key.bytes().all(|digit| digit.is_ascii_hexdigit()) {
+        if !is_hex(key, 64) {
             return Err(format!(
                 "a key of {name} is not 64 hexadecimal digits, as `mainstay witness --print-key` prints it"
             ));

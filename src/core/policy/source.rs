@@ -360,21 +360,14 @@ impl SourceKind {
             Self::Ibc(_) => IBC.into(),
             Self::Scrape { reads, picks, .. } => {
                 let known = reads.map_or(&[][..], metrics::known).iter().map(|metric| metric.signal);
-                let picked = picks.iter().map(|pick| pick.signal);
-                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(known).chain(picked))
+                signals_of_endpoint(known.chain(picks.iter().map(|pick| pick.signal)))
             }
-            Self::HttpJson { picks, .. } => {
-                let picked = picks.iter().map(|pick| pick.signal);
-                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(picked))
-            }
+            Self::HttpJson { picks, .. } => signals_of_endpoint(picks.iter().map(|pick| pick.signal)),
             Self::Api { requests, .. } => {
                 let hash = requests.iter().find_map(|request| request.hash.as_ref().map(|_| Signal::BlockHash));
-                let picked = self.picks().into_iter().map(|pick| pick.signal);
-                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(picked).chain(hash))
+                signals_of_endpoint(self.picks().into_iter().map(|pick| pick.signal).chain(hash))
             }
-            Self::Work { metrics, .. } => {
-                distinct([Signal::Reachable, Signal::RpcLatency].into_iter().chain(metrics.list_signals()))
-            }
+            Self::Work { metrics, .. } => signals_of_endpoint(metrics.list_signals()),
             Self::Prometheus { signal, .. } => vec![*signal],
         }
     }
@@ -426,10 +419,10 @@ pub fn reads_ibc(sources: &[Source]) -> bool {
     sources.first().is_some_and(|source| matches!(source.kind, SourceKind::Ibc(_)))
 }
 
-/// Removes duplicates, and keeps the order of first appearance.
-fn distinct(signals: impl Iterator<Item = Signal>) -> Vec<Signal> {
-    let mut seen = Vec::new();
-    for signal in signals {
+/// Those that every answer gives, then those that are read from it. Each is listed once, where it first appears.
+fn signals_of_endpoint(read: impl Iterator<Item = Signal>) -> Vec<Signal> {
+    let mut seen = vec![Signal::Reachable, Signal::RpcLatency];
+    for signal in read {
         if !seen.contains(&signal) {
             seen.push(signal);
         }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use mainstay_resources::{
-    Duration, NodeHealthPolicy, PolicyRef, Threshold,
-    policy::{Budget, Forecast, Guard, HealthRule, LogLine, Need, Severity},
+    Duration, Family, NodeHealthPolicy, NodeHealthPolicySpec, PolicyRef, Threshold,
+    policy::{Budget, Forecast, Guard, HealthRule, LogLine, Need, Role, Severity},
     reported::Cause,
 };
 
@@ -304,16 +304,14 @@ fn threshold(written: &Threshold, signal: Signal, place: &str) -> Result<i64, Pr
 }
 
 fn limits(written: &Guard, base: Limits) -> Result<Limits, Problem> {
-    let budget = match &written.budget {
-        None => base.budget,
-        Some(budgets) => self::budget(budgets, "spec.guard.budget.actions")?,
-    };
+    let budget = budgets(written.budget.as_deref(), base.budget, "spec.guard.budget.actions")?;
     let windows = written.windows.iter().enumerate();
     let windows = windows.map(|(index, window)| Window::of(window, &format!("spec.guard.windows[{index}]")));
-    let budget_per_target = match &written.budget_per_target {
-        None => base.budget_per_target,
-        Some(budgets) => self::budget(budgets, "spec.guard.budgetPerTarget.actions")?,
-    };
+    let budget_per_target = budgets(
+        written.budget_per_target.as_deref(),
+        base.budget_per_target,
+        "spec.guard.budgetPerTarget.actions",
+    )?;
     let storm = match &written.storm {
         None => base.storm,
         Some(storm) => Some(StormLimit {
@@ -351,11 +349,12 @@ fn limits(written: &Guard, base: Limits) -> Result<Limits, Problem> {
     })
 }
 
-fn budget(written: &[Budget], place: &str) -> Result<Vec<BudgetLimit>, Problem> {
+/// The budgets as written, or the preset's.
+fn budgets(written: Option<&[Budget]>, base: Vec<BudgetLimit>, place: &str) -> Result<Vec<BudgetLimit>, Problem> {
     let limit = |budget: &Budget| {
         Ok(BudgetLimit { actions: count(Some(budget.actions), 0, 0, place)?, per: budget.per.as_millis() })
     };
-    written.iter().map(limit).collect()
+    written.map_or(Ok(base), |written| written.iter().map(limit).collect())
 }
 
 /// A count as written, or the preset's.
@@ -368,13 +367,9 @@ pub(super) fn count(written: Option<i32>, base: u32, least: u32, place: &str) ->
     })
 }
 
-fn read_shared_slashing_protection(
-    spec: &mainstay_resources::policy::NodeHealthPolicySpec,
-    family: mainstay_resources::Family,
-) -> Result<bool, Problem> {
-    use mainstay_resources::{Family::EthereumConsensus, policy::Role::Validator};
+fn read_shared_slashing_protection(spec: &NodeHealthPolicySpec, family: Family) -> Result<bool, Problem> {
     let is_stated = spec.shared_slashing_protection.unwrap_or_default();
-    if is_stated && (family, spec.role) != (EthereumConsensus, Validator) {
+    if is_stated && (family, spec.role) != (Family::EthereumConsensus, Role::Validator) {
         let help = "it is for validator clients of Ethereum: leave it out";
         return Err(Problem::new("spec.sharedSlashingProtection", help));
     }

@@ -198,8 +198,7 @@ fn kind(source: &TelemetrySource, family: Family, role: Role, place: &str) -> Re
 }
 
 fn feed_kind(FeedSource { contract, heartbeat }: &FeedSource, place: &str) -> Result<SourceKind, Problem> {
-    let digits = contract.strip_prefix("0x").filter(|digits| digits.len() == 40);
-    if !digits.is_some_and(|digits| digits.bytes().all(|byte| byte.is_ascii_hexdigit())) {
+    if !contract.strip_prefix("0x").is_some_and(|digits| is_hex(digits, 40)) {
         return Err(Problem::new(format!("{place}.feed.contract"), "write 0x and 40 hexadecimal digits"));
     }
     Ok(SourceKind::Feed { contract: contract.clone(), heartbeat: heartbeat.as_millis() })
@@ -235,18 +234,16 @@ pub(super) fn picks(written: &[SignalSource], place: &str) -> Result<Vec<Pick>, 
     written
         .iter()
         .map(|of| {
-            let at = of.metric.as_ref().or(of.pointer.as_ref());
-            let at = at.ok_or_else(|| {
-                let help = "name the metric (scrape) or the pointer (httpJson) to read";
-                Problem::new(format!("{place}.signals[{}]", of.signal.0), help)
-            })?;
+            let refuse = |help: &str| Err(Problem::new(format!("{place}.signals[{}]", of.signal.0), help));
+            let Some(at) = of.metric.as_ref().or(of.pointer.as_ref()) else {
+                return refuse("name the metric (scrape) or the pointer (httpJson) to read");
+            };
             let signal = offered(of, place)?;
             if of.metric.is_some() && crate::signal::metrics::is_counter_as_time(signal, at) {
-                let help = format!(
+                return refuse(&format!(
                     "{at} counts events, and {} is a time: name a metric in seconds, or let `reads` derive it",
                     signal.name()
-                );
-                return Err(Problem::new(format!("{place}.signals[{}]", of.signal.0), help));
+                ));
             }
             Ok(Pick {
                 signal,
@@ -304,21 +301,7 @@ const fn exporter(family: Family, role: Role) -> Option<Exporter> {
 impl Options {
     fn of(source: &TelemetrySource, place: &str) -> Result<Self, Problem> {
         let refuse = |field: &str, help: &str| Err(Problem::new(format!("{place}.{field}"), help));
-        let TelemetrySource {
-            execution,
-            consensus,
-            op_node,
-            substrate,
-            web3signer,
-            hermes,
-            chainlink,
-            validators,
-            ..
-        } = source;
-        let plain =
-            [execution, consensus, op_node, substrate, web3signer, hermes, chainlink].into_iter().flatten();
-        let paths = plain.map(|of| &of.path).chain(source.cometbft.iter().map(|of| &of.path));
-        let written = paths.chain(source.solana.iter().map(|of| &of.path)).flatten().next();
+        let TelemetrySource { consensus, validators, .. } = source;
         let is_client = source.scrape.as_ref().is_some_and(|of| of.reads == Some(Exporter::EthereumValidator));
         if !validators.is_empty() && consensus.is_none() && !is_client {
             return refuse(
@@ -339,14 +322,22 @@ impl Options {
         if call.is_some() && pointers.any(|pointer| pointer.split('/').nth(1) != Some("result")) {
             return refuse("httpJson.method", "pointers into the answer of a method begin with /result");
         }
-        let path = path(written.map_or("/", String::as_str), place)?.trim_end_matches('/').to_owned();
+        let path = path(source.api_path().unwrap_or("/"), place)?.trim_end_matches('/').to_owned();
         Ok(Self { path, validators: validators.clone(), call, chain_id })
     }
 }
 
+pub(super) fn is_hex(text: &str, digits: usize) -> bool {
+    text.len() == digits && text.bytes().all(|digit| digit.is_ascii_hexdigit())
+}
+
+pub(super) fn is_list_or_object(json: &str) -> bool {
+    serde_json::from_str::<serde_json::Value>(json).is_ok_and(|of| of.is_array() || of.is_object())
+}
+
 fn is_validator(id: &str) -> bool {
     match id.strip_prefix("0x") {
-        Some(key) => key.len() == 96 && key.bytes().all(|digit| digit.is_ascii_hexdigit()),
+        Some(key) => is_hex(key, 96),
         None => id.parse::<u64>().is_ok_and(|index| index.to_string() == id),
     }
 }
@@ -354,7 +345,7 @@ fn is_validator(id: &str) -> bool {
 fn call(json: &HttpJsonSource, place: &str) -> Result<Option<Call>, Problem> {
     let refuse = |help| Err(Problem::new(format!("{place}.httpJson.params"), help));
     let params = json.params.as_deref().unwrap_or("[]");
-    let valid = serde_json::from_str::<serde_json::Value>(params).is_ok_and(|of| of.is_array() || of.is_object());
+    let valid = is_list_or_object(params);
     match &json.method {
         None if json.params.is_some() => refuse("params needs a method"),
         None => Ok(None),

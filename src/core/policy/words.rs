@@ -4,7 +4,7 @@ use mainstay_resources::{Duration, Threshold, policy::Severity};
 use serde_json::{Value, json};
 
 use super::{Condition, Limit, Rule, Trigger};
-use crate::signal::{Signal, Unit};
+use crate::signal::Signal;
 
 /// `CONDITION for 3m`.
 pub fn breach(rule: &Rule) -> String {
@@ -29,7 +29,9 @@ pub fn breach(rule: &Rule) -> String {
 }
 
 fn amount(signal: Signal, micros: i64) -> String {
-    number(micros) + unit(signal.unit())
+    let symbol = signal.unit().symbol();
+    let space = if symbol.starts_with(char::is_alphabetic) { " " } else { "" };
+    number(micros) + space + symbol
 }
 
 /// `NAME: CONDITION for 3m; clears after 10s`.
@@ -68,16 +70,6 @@ pub fn describe_event(signal: Signal, limit: Limit) -> String {
 fn event(signal: Signal, limit: Limit) -> String {
     let verb = if limit.falling { "falls to" } else { "reaches" };
     format!("{} {verb} {}", signal.name(), amount(signal, limit.reaches))
-}
-
-fn unit(unit: Unit) -> &'static str {
-    match unit {
-        Unit::Seconds => " s",
-        Unit::Blocks => " blocks",
-        Unit::PerSecond => "/s",
-        Unit::Coins => " coins",
-        Unit::Flag | Unit::Count | Unit::Height | Unit::Ratio | Unit::Number | Unit::Text => "",
-    }
 }
 
 /// Milliseconds in the notation of manifests.

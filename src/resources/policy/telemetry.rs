@@ -98,14 +98,22 @@ pub struct TelemetrySource {
 impl TelemetrySource {
     /// The port as it is written.
     pub fn port(&self) -> Option<&PortName> {
-        let Self { execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work, .. } = self;
-        let plain = [execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work]
-            .into_iter()
-            .flatten();
-        let ports = plain.map(|of| &of.port).chain(self.cometbft.iter().map(|of| &of.port));
-        let ports =
-            ports.chain(self.solana.iter().map(|of| &of.port)).chain(self.scrape.iter().map(|of| &of.port));
+        let ports = self.list_apis().map(|(port, _)| port).chain(self.scrape.iter().map(|of| of.port.as_ref()));
         ports.flatten().chain(self.http_json.iter().map(|of| &of.port)).next()
+    }
+
+    /// The path of a known API as it is written.
+    pub fn api_path(&self) -> Option<&str> {
+        self.list_apis().find_map(|(_, path)| path)
+    }
+
+    /// The port and the path of each known API that it names.
+    fn list_apis(&self) -> impl Iterator<Item = (Option<&PortName>, Option<&str>)> {
+        let Self { execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work, .. } = self;
+        let plain = [execution, consensus, op_node, substrate, web3signer, hermes, chainlink, api, work];
+        let plain = plain.into_iter().flatten().map(|of| (of.port.as_ref(), of.path.as_deref()));
+        let cometbft = self.cometbft.iter().map(|of| (of.port.as_ref(), of.path.as_deref()));
+        plain.chain(cometbft).chain(self.solana.iter().map(|of| (of.port.as_ref(), of.path.as_deref())))
     }
 }
 

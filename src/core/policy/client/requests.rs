@@ -7,7 +7,7 @@ use super::PLACE;
 use crate::{
     policy::{
         Call, Pick, Problem, Source, SourceKind,
-        validate_sources::{path, picks},
+        validate_sources::{is_list_or_object, path, picks},
     },
     signal::Signal,
 };
@@ -49,11 +49,7 @@ impl Request {
         if in_headers == Some(true) && (method.is_some() || body.is_some()) {
             return refuse("inHeaders goes with a GET");
         }
-        let is_json = |text: &String| {
-            serde_json::from_str::<serde_json::Value>(&fill_in_height(text, 1))
-                .is_ok_and(|json| json.is_array() || json.is_object())
-        };
-        if !params.iter().chain(&body).all(is_json) {
+        if !params.iter().chain(&body).all(|text| is_list_or_object(&fill_in_height(text, 1))) {
             return refuse(
                 r#"write params or body as a JSON list or object in a string, such as '[{height}]' or '["{hexHeight}", false]'"#,
             );

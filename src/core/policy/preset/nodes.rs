@@ -7,7 +7,7 @@ use mainstay_resources::{
 
 use super::{
     DERIVES_WITHIN, Preset,
-    pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, rule, source},
+    pieces::{HOUR, MINUTE, ONE, REROUTE, Restarts, SECOND, describe_silence, rule, source},
     two_epochs,
 };
 use crate::{
@@ -56,7 +56,6 @@ impl Numbers {
     }
 }
 
-const SILENT: &str = "tenderduty and PANIC call a node down after 3 min";
 const STALLED: &str = "PANIC warns after 180 s without a new height; only while the network's head rises";
 const FORKED: &str = "one sample at a final height is proof; a restart does not repair it";
 const FATAL: &str = "exit codes and messages of the clients themselves; a restart repeats them";
@@ -67,13 +66,17 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
         numbers.widen(family, block_time);
     }
     let signs = role == Role::Validator;
+    if signs && family == Family::CometBFT {
+        numbers.peers = (2, "PANIC: a validator behind sentries is in danger with 1 peer");
+    }
     let mut boldness = if signs { Restarts::SIGNS } else { Restarts::PLAIN };
     if family == Family::Solana {
         // Agave opens its RPC port only when its snapshot is loaded, often after more than 15 minutes (solana issue 23138).
         (boldness.warm_up, boldness.within) = (30 * MINUTE, 45 * MINUTE);
     }
+    let lonely = rule("lonely", Signal::Peers, Condition::Below(numbers.peers.0 * ONE), 3 * MINUTE);
     let mut rules = vec![
-        (rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE), SILENT),
+        describe_silence(),
         (rule("stalled", Signal::Head, Condition::Stalled, 3 * MINUTE), STALLED),
         (
             rule("behind", Signal::HeadLag, Condition::Above(numbers.behind.0 * ONE), 3 * MINUTE)
@@ -86,13 +89,7 @@ pub(super) fn preset(family: Family, block_time: Option<u64>, role: Role) -> Pre
                 .warning(),
             numbers.lagging.1,
         ),
-        (rule("lonely", Signal::Peers, fewest_peers(&numbers, family, signs), 3 * MINUTE).warning(), {
-            if signs && family == Family::CometBFT {
-                "PANIC: a validator behind sentries is in danger with 1 peer"
-            } else {
-                numbers.peers.1
-            }
-        }),
+        (lonely.warning(), numbers.peers.1),
         (rule("fatal", Signal::FatalExit, Condition::Above(0), 0).quarantine(), FATAL),
     ];
     rules.push((rule("forked", Signal::BlockHash, Condition::Diverged, 0).quarantine(), FORKED));
@@ -215,11 +212,6 @@ pub(super) fn rollup_rules() -> [(Rule, &'static str); 2] {
             "it reads every block of L1, and a repair has to begin within 10 min",
         ),
     ]
-}
-
-fn fewest_peers(numbers: &Numbers, family: Family, signs: bool) -> Condition {
-    let behind_sentries = signs && family == Family::CometBFT;
-    Condition::Below(if behind_sentries { 2 } else { numbers.peers.0 } * ONE)
 }
 
 /// Rules about the validator's key, whichever machine signs with it: an operator is paged, and nothing is restarted.

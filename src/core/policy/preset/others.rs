@@ -7,10 +7,10 @@ use mainstay_resources::{
 
 use super::{
     Preset,
-    pieces::{HOUR, MINUTE, ONE, Restarts, SECOND, rule, scrape, source},
+    pieces::{HOUR, MINUTE, ONE, Restarts, SECOND, describe_silence, rule, scrape, source},
 };
 use crate::{
-    policy::{Condition, SourceKind},
+    policy::{Condition, Rule, SourceKind},
     signal::Signal,
 };
 
@@ -27,10 +27,7 @@ pub(super) fn signer(family: Family) -> Preset {
     Preset {
         sources,
         rules: vec![
-            (
-                rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE),
-                "tenderduty and PANIC call a node down after 3 min",
-            ),
+            describe_silence(),
             (
                 rule("mute", Signal::SignerAnswers, Condition::Below(ONE), 3 * MINUTE).quarantine(),
                 "its own health check fails, such as its slashing database: a restart may make that worse",
@@ -46,6 +43,11 @@ pub(super) fn signer(family: Family) -> Preset {
     }
 }
 
+fn describe_low_funds() -> (Rule, &'static str) {
+    let poor = rule("poor", Signal::WalletRunway, Condition::Below(DAY_SECONDS * ONE), HOUR);
+    (poor.quarantine(), "fees for less than a day: fund the wallet, a restart does not help")
+}
+
 /// A relayer: Hermes between `CometBFT` chains, a Hyperlane agent elsewhere.
 pub(super) fn relayer(family: Family) -> Preset {
     let hermes = family == Family::CometBFT;
@@ -56,10 +58,7 @@ pub(super) fn relayer(family: Family) -> Preset {
     };
     let boldness = Restarts { cooldown: 10 * MINUTE, warm_up: 3 * MINUTE, ..Restarts::PLAIN };
     let mut rules = vec![
-        (
-            rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE),
-            "tenderduty and PANIC call a node down after 3 min",
-        ),
+        describe_silence(),
         (
             rule("deaf", Signal::RelayEventsAge, Condition::Above(300 * ONE), 0).clear(60 * ONE),
             "a websocket that went silent (hermes pull request 4428); only while the network's head rises",
@@ -72,10 +71,7 @@ pub(super) fn relayer(family: Family) -> Preset {
             rule("backlog", Signal::RelayBacklogAge, Condition::Above(900 * ONE), 0).clear(300 * ONE).warning(),
             "packets have waited for 15 min; Hyperlane's own alert uses 40",
         ),
-        (
-            rule("poor", Signal::WalletRunway, Condition::Below(DAY_SECONDS * ONE), HOUR).quarantine(),
-            "fees for less than a day: fund the wallet, a restart does not help",
-        ),
+        describe_low_funds(),
         (
             rule("expiring", Signal::ClientExpiry, Condition::Below(DAY_SECONDS * ONE), 0).quarantine(),
             "a light client that expires can only be revived by governance",
@@ -131,10 +127,7 @@ pub(super) fn oracle(family: Family) -> Preset {
     Preset {
         sources,
         rules: vec![
-            (
-                rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE),
-                "tenderduty and PANIC call a node down after 3 min",
-            ),
+            describe_silence(),
             (
                 rule("behind", Signal::RelayLag, Condition::Above(60 * ONE), 3 * MINUTE),
                 "it lacks the blocks of a minute; Chainlink turns to its next RPC node after 3 min without a head",
@@ -147,10 +140,7 @@ pub(super) fn oracle(family: Family) -> Preset {
                 rule("unwell", crate::policy::FAILING_CHECKS, Condition::Above(0), 5 * MINUTE).warning(),
                 "Chainlink's developers offer no liveness check, so this only warns",
             ),
-            (
-                rule("poor", Signal::WalletRunway, Condition::Below(DAY_SECONDS * ONE), HOUR).quarantine(),
-                "fees for less than a day: fund the wallet, a restart does not help",
-            ),
+            describe_low_funds(),
             (
                 rule("fatal", Signal::FatalExit, Condition::Above(0), 30 * SECOND).quarantine(),
                 "exit codes and messages of the software itself",

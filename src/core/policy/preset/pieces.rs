@@ -47,6 +47,12 @@ pub(super) fn rule(name: &str, signal: Signal, condition: Condition, hold: u64) 
     }
 }
 
+/// Every preset has this rule.
+pub(super) fn describe_silence() -> (Rule, &'static str) {
+    let silent = rule("silent", Signal::Reachable, Condition::Below(ONE), 3 * MINUTE);
+    (silent, "tenderduty and PANIC call a node down after 3 min")
+}
+
 impl Rule {
     /// Sets the number at which it clears.
     pub(super) fn clear(self, at: i64) -> Self {
