@@ -7,22 +7,25 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     PROXY_OF,
-    policy::{Protection, Role},
+    policy::{PortName, Protection, Role},
 };
 use serde_json::Value;
 
-use super::{Inventory, Silence, examine::Component, items, membership::UNKNOWN_CHAIN, proposal::Network, text};
+use super::{
+    Inventory, Silence,
+    examine::Component,
+    items,
+    objects::{allows_namespace, name_of},
+    proposal::Network,
+    subjects::Subject,
+};
 
 pub(crate) struct Situation<'a> {
     pub inventory: &'a Inventory,
-    pub component: &'a Component<'a>,
-    pub chain: &'a str,
+    pub subject: &'a Subject<'a>,
     pub network: &'a Network<'a>,
-    pub has_selector: bool,
     /// What the operator would do by the policy that is printed.
     pub protection: &'a [Protection],
-    /// The policy that selects it already.
-    pub policy: Option<&'a Value>,
 }
 
 #[derive(Debug)]
@@ -33,17 +36,11 @@ pub(crate) struct Advice {
 }
 
 pub(crate) fn advise(situation: &Situation<'_>) -> Advice {
-    let Situation { component, protection, .. } = situation;
+    let Situation { subject: Subject { component, name, existing, .. }, protection, .. } = situation;
     let dependence = situation.inventory.describe_dependence(component.workload);
-    if let Some(policy) = situation.policy {
-        let (name, namespace) = (text(&policy["metadata"]["name"]), &component.workload.namespace);
-        return Advice {
-            can: "has a policy",
-            changes: dependence
-                .into_iter()
-                .chain([format!("see `mainstay explain nhp/{name} -n {namespace}`")])
-                .collect(),
-        };
+    if existing.is_some() {
+        let command = format!("see `mainstay explain nhp/{name} -n {}`", component.workload.namespace);
+        return Advice { can: "has a policy", changes: dependence.into_iter().chain([command]).collect() };
     }
     let (to_polls, kept) = (situation.find_obstacle_to_polls(), component.list_ephemeral_data().kept);
     let find = |step: Step| protection.iter().find(|known| known.step == step.name() && known.happens);
@@ -102,14 +99,12 @@ pub(crate) fn fit_to_signer<'a>(
 
 impl Situation<'_> {
     fn find_obstacle_to_polls(&self) -> Option<String> {
-        let (component, network) = (self.component, &self.network.name);
+        let (component, network) = (self.subject.component, &self.network.name);
         let (workload, software) = (component.workload, component.guess.software);
-        if !self.has_selector {
+        if self.subject.selector.is_none() {
             return Some("give its pods a label that no other pods of the namespace have".into());
         }
-        if self.network.existing.is_some_and(|existing| {
-            items(&existing["spec"]["allowedNamespaces"]).iter().all(|allowed| *allowed != *workload.namespace)
-        }) {
+        if self.network.existing.is_some_and(|existing| !allows_namespace(existing, &workload.namespace)) {
             return Some(format!(
                 "Network/{network} exists and is not printed: add {} to its allowedNamespaces",
                 workload.namespace
@@ -123,9 +118,7 @@ impl Situation<'_> {
             ));
         }
         if let Some(port) = component.find_api_without_metrics() {
-            return self.find_closed_network_policy().map(|policy| {
-                format!("NetworkPolicy {policy} keeps Mainstay out: admit its namespace to port {port}")
-            });
+            return self.explain_closed_port(port);
         }
         if software == Software::Hermes && !self.serves_hermes_telemetry() {
             return Some("switch its telemetry on, which is off by default: `[telemetry] enabled = true` and `host = '0.0.0.0'`".into());
@@ -136,7 +129,7 @@ impl Situation<'_> {
                 || (component.role.value == Role::Validator
                     && client.work.as_ref().is_some_and(|work| work.head.is_some()))
         };
-        if component.guess.client.is_some_and(needs_no_port) && !self.chain.starts_with(UNKNOWN_CHAIN) {
+        if component.guess.client.is_some_and(needs_no_port) && !self.subject.has_unknown_chain() {
             return None;
         }
         let Some(endpoint) = &component.endpoint else {
@@ -151,23 +144,24 @@ impl Situation<'_> {
         {
             return Some(format!("port {port} is open only on loopback: let it listen on 0.0.0.0"));
         }
-        if let Some(policy) = self.find_closed_network_policy() {
-            return Some(format!("NetworkPolicy {policy} keeps Mainstay out: admit its namespace to port {port}"));
+        if let Some(why) = self.explain_closed_port(port) {
+            return Some(why);
         }
-        (software.is_node() && self.chain.starts_with(UNKNOWN_CHAIN))
+        (software.is_node() && self.subject.has_unknown_chain())
             .then(|| format!("write the id of its chain into chainId of Network/{network}"))
     }
 
     fn serves_hermes_telemetry(&self) -> bool {
-        let settings = &self.component.container.settings;
+        let settings = &self.subject.component.container.settings;
         let host = settings.find(&["telemetry-host"]).map(|host| host.value.as_str());
-        let is_on = self.component.answer.is_some() || settings.find_enabled(&["telemetry-enabled"]).is_some();
+        let is_on =
+            self.subject.component.answer.is_some() || settings.find_enabled(&["telemetry-enabled"]).is_some();
         is_on && !matches!(host, Some("127.0.0.1" | "localhost"))
     }
 
     /// As far as its flags show. A file may set the address, too.
     fn listens_on_loopback(&self) -> bool {
-        let Component { guess, container, endpoint, .. } = self.component;
+        let Component { guess, container, endpoint, .. } = self.subject.component;
         let (settings, is_metrics) = (&container.settings, endpoint.as_ref().is_some_and(|of| of.is_metrics));
         let name = guess
             .client
@@ -180,15 +174,11 @@ impl Situation<'_> {
         )
     }
 
-    /// One that restricts the ingress of the pods, unless a rule admits every namespace or names Mainstay.
-    fn find_closed_network_policy(&self) -> Option<&str> {
-        let port = self.component.endpoint.as_ref()?.port.value.to_string();
-        let declared = self
-            .component
-            .container
-            .ports
-            .iter()
-            .find(|of| of.0.as_ref() == Some(&port) || of.1.to_string() == port);
+    /// Names a `NetworkPolicy` that restricts the ingress of the pods, unless a rule admits every namespace or names Mainstay.
+    fn explain_closed_port(&self, polled: &PortName) -> Option<String> {
+        let Component { workload, container, endpoint, .. } = self.subject.component;
+        let port = endpoint.as_ref()?.port.value.to_string();
+        let declared = container.ports.iter().find(|of| of.0.as_ref() == Some(&port) || of.1.to_string() == port);
         let admits = |rule: &Value| {
             let is_anyone =
                 |from: &Value| from["namespaceSelector"] == serde_json::json!({}) && from["podSelector"].is_null();
@@ -203,9 +193,9 @@ impl Situation<'_> {
                 || rule.to_string().replace(PROXY_OF, "").contains("mainstay"))
                 && (ports.is_empty() || ports.iter().any(is_ours))
         };
-        let policies: Vec<_> =
-            crate::proxy::ingress::list_closing(self.inventory, self.component.workload).collect();
+        let policies: Vec<_> = crate::proxy::ingress::list_closing(self.inventory, workload).collect();
         let is_admitted = policies.iter().any(|policy| items(&policy["spec"]["ingress"]).iter().any(admits));
-        policies.first().filter(|_| !is_admitted).map(|policy| text(&policy["metadata"]["name"]))
+        let policy = name_of(policies.first().filter(|_| !is_admitted)?);
+        Some(format!("NetworkPolicy {policy} keeps Mainstay out: admit its namespace to port {polled}"))
     }
 }

@@ -43,6 +43,12 @@ pub enum Silence {
     NotAsked,
 }
 
+/// The answer to a GET; null if there is none, or none in JSON.
+pub(crate) async fn get_json(ports: &impl Ports, pod: &Pod, port: u16, path: &str) -> Value {
+    let reply = ports.ask(pod, port, Question { path: path.into(), body: None }).await.ok();
+    reply.and_then(|reply| serde_json::from_str(&reply.body).ok()).unwrap_or_default()
+}
+
 pub(crate) struct Session<'a, P> {
     pub ports: &'a P,
     pub pod: &'a Pod,

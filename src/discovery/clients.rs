@@ -193,8 +193,7 @@ impl Container {
             (8545, Execution),
             (5052, Beacon),
         ];
-        let (number, software) =
-            numbers.into_iter().find(|(number, _)| self.ports.iter().any(|port| port.1 == *number))?;
+        let (number, software) = numbers.into_iter().find(|(number, _)| self.find_port(*number).is_some())?;
         Some(Guess { software, client: None, from: format!("it has the port {number}"), is_by_program: false })
     }
 }

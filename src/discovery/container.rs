@@ -6,7 +6,7 @@ use mainstay_core::{
 };
 use serde_json::Value;
 
-use super::{items, text};
+use super::{items, objects::PROBES, text};
 
 /// Parts of the names of settings whose port is not for us, whatever its name and number.
 const PRIVATE_SETTINGS: [&str; 9] =
@@ -51,8 +51,7 @@ impl Container {
         own_clients: &[&'static mainstay_core::client::Client],
     ) -> Self {
         let setup = ContainerSetup::read(container, pod_spec, &config_map);
-        let probes = ["readinessProbe", "livenessProbe", "startupProbe"]
-            .map(|probe| container[probe]["httpGet"]["port"].clone());
+        let probes = PROBES.map(|probe| container[probe]["httpGet"]["port"].clone());
         let read = Self {
             ports: list_ports(container).collect(),
             probed_ports: probes.into(),
@@ -80,6 +79,10 @@ impl Container {
                     && !is_metrics_name(&setting.name)
                     && PRIVATE_SETTINGS.iter().any(|part| setting.name.contains(part))
             })
+    }
+
+    pub fn find_port(&self, number: u16) -> Option<&Port> {
+        self.ports.iter().find(|port| port.1 == number)
     }
 
     pub fn has_peer_port(&self) -> bool {

@@ -19,8 +19,6 @@ use super::{
     roles::{Heard, choose_role},
 };
 
-/// Pods that are asked until one answers: the first may start or hang.
-pub(crate) const MOST_TRIES: usize = 3;
 const PODS_AT_ONCE: usize = 4;
 
 #[derive(Debug)]
@@ -55,6 +53,15 @@ pub(crate) struct Endpoint {
     pub is_metrics: bool,
     /// Empty for the usual one.
     pub path: &'static str,
+}
+
+impl Component<'_> {
+    /// The port of its API as its policy names it, and its number.
+    pub fn find_api_port(&self) -> Option<(&PortName, u16)> {
+        let name = &self.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?.port.value;
+        let declared = self.container.ports.iter().find(|port| name.means(port));
+        Some((name, if let PortName::Number(number) = name { *number } else { declared?.1 }))
+    }
 }
 
 /// A port, whether it was asked for metrics, and its answer.
@@ -110,7 +117,7 @@ async fn ask_pods(
         Session { ports, pod, port: named.unwrap_or(port).1, path, client }.identify(apis).await
     };
     let mut result = Err(Silence::NotAsked);
-    for pod in workload.pods.iter().filter(|pod| pod.ip.is_some()).take(MOST_TRIES) {
+    for pod in workload.list_pods_to_ask() {
         result = ask(pod, apis).await;
         let Ok(answer) = &mut result else { continue };
         // One pod of a StatefulSet may be the validator.

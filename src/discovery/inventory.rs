@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::{
-    client::{list_config_maps, list_containers},
+    client::list_containers,
     pod::label_admission::{BINDING, LABELS},
     policy::name_port,
 };
@@ -13,10 +13,13 @@ use serde_json::Value;
 use super::{
     container::{Container, Port, list_ports},
     items,
+    objects::{list_all_containers, list_used_config_maps, name_of, namespace_of, read_target_port},
     selector::{Labels, contains_all, keep_stable, read_labels, selects},
     text,
 };
 
+/// Pods that are asked until one answers: the first may start or hang.
+const MOST_TRIES: usize = 3;
 pub(crate) const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
 /// Kinds that select pods, and by which field.
 const SELECTORS: [(&str, &str); 4] = [
@@ -27,7 +30,7 @@ const SELECTORS: [(&str, &str); 4] = [
 ];
 pub(crate) const WORKLOAD_KINDS: [&str; 3] = ["StatefulSet", "Deployment", "DaemonSet"];
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Inventory {
     /// By namespace and name.
     pub workloads: Vec<Workload>,
@@ -40,7 +43,7 @@ pub struct Inventory {
 }
 
 /// A `StatefulSet`, Deployment or `DaemonSet`, or similar pods of another operator.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Workload {
     pub namespace: String,
     pub name: String,
@@ -56,8 +59,8 @@ pub struct Workload {
     pub(crate) has_claims: bool,
     pub(crate) containers: Vec<Container>,
     pub(crate) pods: Vec<Pod>,
-    /// The objects of its namespace that select it, by kind and place.
-    selecting: Vec<(&'static str, usize)>,
+    /// The places of the objects of its namespace that select it, by kind.
+    selecting: BTreeMap<&'static str, Vec<usize>>,
     /// The URLs in its init containers, in its other containers, and in their `ConfigMap`s.
     pub(crate) urls: Vec<String>,
     /// How many of its pods have the label for re-routing.
@@ -82,16 +85,9 @@ impl Inventory {
     /// Objects without a namespace get `namespace`.
     pub fn of(objects: Vec<Value>, namespace: &str) -> Self {
         let (mut workloads, mut pods) = (Workloads::new(), Vec::new());
-        let mut inventory = Self {
-            workloads: Vec::new(),
-            objects: BTreeMap::new(),
-            by_label: BTreeMap::new(),
-            admission_version: None,
-        };
+        let mut inventory = Self::default();
         for mut object in objects.into_iter().filter(|object| object["metadata"].is_object()) {
-            if text(&object["metadata"]["namespace"]).is_empty()
-                && !["Network", BINDING].contains(&text(&object["kind"]))
-            {
+            if namespace_of(&object).is_empty() && !["Network", BINDING].contains(&text(&object["kind"])) {
                 object["metadata"]["namespace"] = namespace.into();
             }
             if !object["metadata"]["annotations"]["helm.sh/hook"].is_null() && !is_controller(&object) {
@@ -138,11 +134,11 @@ impl Inventory {
                         .filter(|place| selects(selector, &self.workloads[*place].labels))
                         .collect()
                 };
-                found.extend(selected.into_iter().map(|place| (place, (kind, at))));
+                found.extend(selected.into_iter().map(|place| (place, kind, at)));
             }
         }
-        for (place, object) in found {
-            self.workloads[place].selecting.push(object);
+        for (place, kind, at) in found {
+            self.workloads[place].selecting.entry(kind).or_default().push(at);
         }
     }
 
@@ -169,7 +165,7 @@ impl Inventory {
     }
 
     fn keep(&mut self, object: Value) {
-        let key = (text(&object["kind"]).to_owned(), text(&object["metadata"]["namespace"]).to_owned());
+        let key = (text(&object["kind"]).to_owned(), namespace_of(&object).to_owned());
         self.objects.entry(key).or_default().push(object);
     }
 
@@ -183,8 +179,7 @@ impl Inventory {
             // An init container may choose the partner of a client.
             let inits = items(&workload.pod_spec["initContainers"]).iter().filter(|_| !relevant.is_empty());
             for container in relevant.iter().copied().chain(inits) {
-                let (mounted, with_variables) = list_config_maps(container, &workload.pod_spec);
-                let names = mounted.into_iter().chain(with_variables);
+                let names = list_used_config_maps(container, &workload.pod_spec);
                 wanted.extend(names.map(|name| (workload.namespace.clone(), name.to_owned())));
             }
         }
@@ -197,21 +192,13 @@ impl Inventory {
             self.keep(config_map);
         }
         let mut workloads = std::mem::take(&mut self.workloads);
-        let known: BTreeMap<_, _> = self
-            .list_objects()
-            .filter(|object| object["kind"] == "ConfigMap")
-            .map(|map| {
-                (
-                    (text(&map["metadata"]["namespace"]).to_owned(), text(&map["metadata"]["name"]).to_owned()),
-                    &map["data"],
-                )
-            })
-            .collect();
+        let maps = self.list_objects().filter(|object| object["kind"] == "ConfigMap");
+        let known: BTreeMap<_, _> = maps.map(|map| ((namespace_of(map), name_of(map)), &map["data"])).collect();
         let own_clients: Vec<_> =
             self.list("Network", "").iter().filter_map(crate::described::read_own_client).collect();
         for workload in &mut workloads {
             let spec = &workload.pod_spec;
-            let data = |name: &str| known.get(&(workload.namespace.clone(), name.to_owned())).copied();
+            let data = |name: &str| known.get(&(workload.namespace.as_str(), name)).copied();
             workload.urls = list_urls(spec, data);
             workload.containers =
                 list_containers(spec).map(|of| Container::read(of, spec, data, &own_clients)).collect();
@@ -241,13 +228,7 @@ impl Inventory {
         workload: &Workload,
     ) -> impl Iterator<Item = &'a Value> + use<'a> {
         let all = self.list(kind, &workload.namespace);
-        workload
-            .selecting
-            .iter()
-            .filter(|(known, _)| *known == kind)
-            .map(|(_, place)| &all[*place])
-            .collect::<Vec<_>>()
-            .into_iter()
+        workload.selecting.get(kind).cloned().into_iter().flatten().map(move |place| &all[place])
     }
 }
 
@@ -283,9 +264,8 @@ fn is_controller(object: &Value) -> bool {
 
 fn list_urls<'a>(pod_spec: &Value, config_map: impl Fn(&str) -> Option<&'a Value>) -> Vec<String> {
     let mut urls = Vec::new();
-    for container in items(&pod_spec["initContainers"]).iter().chain(items(&pod_spec["containers"])) {
-        let (mounted, with_variables) = list_config_maps(container, pod_spec);
-        let files = mounted.into_iter().chain(with_variables).filter_map(&config_map).map(Value::to_string);
+    for container in list_all_containers(pod_spec) {
+        let files = list_used_config_maps(container, pod_spec).filter_map(&config_map).map(Value::to_string);
         for json in files.chain(["command", "args", "env"].map(|field| container[field].to_string())) {
             urls.extend(
                 json.split([' ', ',', '"', '\'', '\\', '='])
@@ -299,8 +279,7 @@ fn list_urls<'a>(pod_spec: &Value, config_map: impl Fn(&str) -> Option<&'a Value
 
 fn list_target_ports(service: &Value) -> impl Iterator<Item = Port> {
     items(&service["spec"]["ports"]).iter().filter_map(|port| {
-        let target = if port["targetPort"].is_null() { &port["port"] } else { &port["targetPort"] };
-        Some((port["name"].as_str().map(str::to_owned), u16::try_from(target.as_u64()?).ok()?))
+        Some((port["name"].as_str().map(str::to_owned), u16::try_from(read_target_port(port).as_u64()?).ok()?))
     })
 }
 
@@ -337,17 +316,8 @@ fn add_pod(workloads: &mut Workloads, pod: &Value) {
         namespace: namespace.clone(),
         name: if owner == name { strip_ordinal(owner) } else { owner }.to_owned(),
         kind: kind.to_owned(),
-        replicas: 0,
-        labels: Labels::new(),
         selected_by: shared,
-        labelled_pods: 0,
-        labels_in_template: Vec::new(),
-        pod_spec: Value::Null,
-        has_claims: false,
-        containers: Vec::new(),
-        pods: Vec::new(),
-        selecting: Vec::new(),
-        urls: Vec::new(),
+        ..Workload::default()
     });
     workload.labelled_pods += usize::from(labels.contains_key(IN_ROTATION));
     if workload.pods.is_empty() {
@@ -367,29 +337,29 @@ impl Workload {
     fn of_controller(object: &Value) -> Self {
         let spec = &object["spec"];
         Self {
-            namespace: text(&object["metadata"]["namespace"]).to_owned(),
-            name: text(&object["metadata"]["name"]).to_owned(),
+            namespace: namespace_of(object).to_owned(),
+            name: name_of(object).to_owned(),
             kind: text(&object["kind"]).to_owned(),
             replicas: spec["replicas"].as_u64().unwrap_or(1),
             labels: read_labels(&spec["template"]["metadata"]["labels"]),
             selected_by: read_labels(&spec["selector"]["matchLabels"]),
-            labelled_pods: 0,
             labels_in_template: LABELS
                 .into_iter()
                 .filter(|label| spec["template"]["metadata"]["labels"][label] == "true")
                 .collect(),
             pod_spec: spec["template"]["spec"].clone(),
             has_claims: !items(&spec["volumeClaimTemplates"]).is_empty(),
-            containers: Vec::new(),
-            pods: Vec::new(),
-            selecting: Vec::new(),
-            urls: Vec::new(),
+            ..Self::default()
         }
     }
 
     /// Whether all its pods have these labels.
     pub fn has_labels(&self, wanted: &[(String, String)]) -> bool {
         wanted.iter().all(|(key, value)| self.labels.get(key) == Some(value))
+    }
+
+    pub(crate) fn list_pods_to_ask(&self) -> impl Iterator<Item = &Pod> {
+        self.pods.iter().filter(|pod| pod.ip.is_some()).take(MOST_TRIES)
     }
 
     pub(crate) fn list_declared_ports(&self) -> Vec<Port> {

@@ -3,9 +3,8 @@
 
 use mainstay_core::pod::label_admission::{BINDING, gives_label, write_binding, write_policy};
 use mainstay_resources::{IN_ROTATION, SERVING};
-use serde_json::Value;
 
-use super::{Inventory, Workload, examine::Component, yaml::Resource};
+use super::{Inventory, Workload, subjects::Subject, yaml::Resource};
 
 impl Workload {
     pub(crate) fn has_label_in_template(&self) -> bool {
@@ -44,13 +43,8 @@ impl Inventory {
     }
 
     /// Adds the bindings that a workload lacks, and before the first one of a label its admission policy.
-    pub(crate) fn add_bindings(
-        &self,
-        resources: &mut Vec<Resource>,
-        (component, name): (&Component<'_>, &str),
-        is_upstream: bool,
-        selector: &Value,
-    ) {
+    pub(crate) fn add_bindings(&self, resources: &mut Vec<Resource>, subject: &Subject<'_>, is_upstream: bool) {
+        let Subject { component, name, selector: Some(selector), .. } = subject else { return };
         let (workload, Some(version)) = (component.workload, self.admission_version) else { return };
         let is_rerouted = component.can_be_rerouted() && !workload.has_readiness_gate();
         for (label, is_wanted) in [(IN_ROTATION, is_rerouted), (SERVING, is_upstream)] {

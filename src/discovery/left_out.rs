@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use mainstay_core::client::text;
 use serde_json::Value;
 
-use super::{Inventory, Workload, container::Container};
+use super::{
+    Inventory, Workload,
+    container::Container,
+    objects::{name_of, namespace_of},
+};
 
 /// The likeliest to matter first.
 pub(crate) fn describe_left_out<'a>(
@@ -21,16 +25,13 @@ pub(crate) fn describe_left_out<'a>(
             "the pods of a {} are not in its manifest: run discover on the cluster",
             text(&object["kind"])
         );
-        by_reason
-            .entry((1, reason))
-            .or_default()
-            .push(["namespace", "name"].map(|field| text(&object["metadata"][field])).join("/"));
+        by_reason.entry((1, reason)).or_default().push(format!("{}/{}", namespace_of(object), name_of(object)));
     }
     for network in
         inventory.list("Network", "").iter().filter(|network| crate::described::has_invalid_client(network))
     {
         let reason = "the client of this Network is invalid: `mainstay check` says why";
-        by_reason.entry((0, reason.into())).or_default().push(text(&network["metadata"]["name"]).into());
+        by_reason.entry((0, reason.into())).or_default().push(name_of(network).into());
     }
     by_reason.into_iter().map(|((_, reason), names)| (reason, names)).collect()
 }

@@ -16,6 +16,7 @@ mod inventory;
 mod labels;
 mod left_out;
 mod membership;
+mod objects;
 mod pairs;
 mod policy;
 mod ports;
@@ -29,6 +30,7 @@ mod rest;
 mod roles;
 mod selector;
 mod services;
+mod subjects;
 mod table;
 mod yaml;
 

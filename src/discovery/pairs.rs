@@ -8,7 +8,7 @@ use mainstay_core::client::{
 };
 use mainstay_resources::policy::{Matching, Role};
 
-use super::{Fact, Inventory, examine::Component, has_words, inventory::strip_ordinal, text};
+use super::{Fact, Inventory, examine::Component, has_words, inventory::strip_ordinal, objects::name_of};
 
 const ENGINE_PORT: &str = ":8551";
 
@@ -172,10 +172,7 @@ impl<'a> Directory<'a> {
     fn of(inventory: &'a Inventory, components: &'a [Component<'a>]) -> Self {
         let (mut services, mut places) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
         for (place, Component { workload, .. }) in components.iter().enumerate() {
-            let own: Vec<_> = inventory
-                .list_selecting("Service", workload)
-                .map(|service| text(&service["metadata"]["name"]))
-                .collect();
+            let own: Vec<_> = inventory.list_selecting("Service", workload).map(name_of).collect();
             for name in own.iter().copied().chain([workload.name.as_str()]) {
                 places.entry((workload.namespace.as_str(), name)).or_default().push(place);
             }

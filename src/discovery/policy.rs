@@ -8,8 +8,8 @@ use serde_json::{Map, Value, json};
 
 use super::{
     examine::{Component, Endpoint},
-    membership::Chain,
     pairs::Pair,
+    subjects::Subject,
     yaml::Resource,
 };
 
@@ -18,15 +18,13 @@ pub(crate) const MOST_PARTNERS: usize = 8;
 
 /// `steps`: those beside the preset's.
 pub(crate) fn write_policy(
-    component: &Component<'_>,
-    name: &str,
+    Subject { component, name, .. }: &Subject<'_>,
     network: &str,
     selector: Value,
     steps: Map<String, Value>,
 ) -> Resource {
     let (workload, software, role) = (component.workload, component.guess.software, component.role.value);
-    let metadata = json!({"name": name, "namespace": workload.namespace});
-    let mut policy = Resource::new("NodeHealthPolicy", metadata);
+    let mut policy = Resource::new("NodeHealthPolicy", &workload.namespace, name);
     policy.about = format!("{} {}: {}", workload.kind, workload.name, component.guess.name_software());
     policy.set("network", network.into(), component.chains.as_ref().and_then(|chains| chains.guess.as_deref()));
     policy.set("role", json!(role), component.role.guess.as_deref());
@@ -86,35 +84,21 @@ fn write_steps(policy: &mut Resource, component: &Component<'_>, further: Map<St
 }
 
 /// `pairs`: its own.
-pub(crate) fn write_needs(
-    policy: &mut Resource,
-    pairs: &[Pair],
-    user: usize,
-    components: &[Component<'_>],
-    chains: &[Chain],
-    names: &[String],
-) {
-    let mut written = BTreeSet::from([&names[user]]);
-    for pair in pairs {
-        let (needed, name) = (&components[pair.needed], &names[pair.needed]);
-        let is_alike = |other: &&Pair| {
-            (components[other.needed].guess.software, &chains[other.needed])
-                == (needed.guess.software, &chains[pair.needed])
+pub(crate) fn write_needs(policy: &mut Resource, pairs: &[Pair], user: &Subject<'_>, subjects: &[Subject<'_>]) {
+    let mut written = BTreeSet::from([&user.name]);
+    for Pair { needed, matching, .. } in pairs {
+        let Subject { component, name, place: (chain, namespace), .. } = &subjects[*needed];
+        let is_alike = |other: &&Subject<'_>| {
+            other.component.guess.software == component.guess.software && other.place.0 == *chain
         };
+        let alike = pairs.iter().map(|pair| &subjects[pair.needed]).filter(is_alike);
         // With a fallback, the failure of one of them explains nothing.
-        if pairs.iter().filter(is_alike).count() > 1 && pair.matching.value != Matching::SamePod {
+        if alike.count() > 1 && matching.value != Matching::SamePod {
             policy.remark(&format!("it uses {name} among others, so that is no need"));
-        } else if needed.workload.namespace != components[user].workload.namespace {
-            policy.remark(&format!(
-                "it uses {}/{name}, and `needs` reach no other namespace",
-                needed.workload.namespace
-            ));
+        } else if *namespace != user.place.1 {
+            policy.remark(&format!("it uses {namespace}/{name}, and `needs` reach no other namespace"));
         } else if written.len() <= MOST_PARTNERS && written.insert(name) {
-            policy.push(
-                "needs",
-                json!({"policy": name, "match": pair.matching.value}),
-                pair.matching.guess.as_deref(),
-            );
+            policy.push("needs", json!({"policy": name, "match": matching.value}), matching.guess.as_deref());
         }
     }
 }

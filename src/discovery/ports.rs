@@ -60,7 +60,7 @@ impl Container {
             .client
             .filter(|client| client.kind == Some(guess.software) && is_metrics != guess.software.has_api());
         let own = own.and_then(|client| client.port);
-        let declared = |number: u16| self.ports.iter().find(|port| port.1 == number).cloned();
+        let declared = |number: u16| self.find_port(number).cloned();
         let setting = self.settings.find(&list_port_settings(guess, is_metrics)).and_then(Setting::port);
         if !declares_ports {
             // tmkms has no metrics, and Horcrux only on request.

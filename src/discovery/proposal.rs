@@ -1,8 +1,8 @@
-//! Names a Network for each chain in each namespace, and a policy for each component, beside those that exist.
+//! Proposes a Network for each chain in each namespace, and a policy for each component, beside those that exist.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_core::client::Software;
+use itertools::Itertools as _;
 use mainstay_resources::{Duration, Family, policy::Role};
 use serde_json::{Value, json};
 
@@ -14,6 +14,7 @@ use super::{
     items,
     left_out::describe_left_out,
     membership::{Chain, UNKNOWN_CHAIN, settle_chains},
+    objects::{allows_namespace, name_of},
     pairs::{describe_missing_partner, find_pairs, is_client_of_many},
     policy::{MOST_PARTNERS, write_needs, write_policy},
     proxy::Proxies,
@@ -21,16 +22,12 @@ use super::{
     rehearsal::predict_protection,
     relayer,
     roles::note_remote_signers,
-    selector::choose_selector,
-    services::write_service,
-    slug,
+    services::{name_service, write_service},
+    subjects::{Place, Subject, list_names, list_subjects, shorten, take_name},
     table::Row,
     text,
     yaml::Resource,
 };
-
-/// Names become the values of labels, and some get a suffix.
-const LONGEST_NAME: usize = 56;
 
 #[derive(Debug)]
 pub struct Proposal {
@@ -41,9 +38,6 @@ pub struct Proposal {
     pub proxies: Proxies,
 }
 
-/// A chain in one namespace. Each gets a Network of its own, so that no team uses up the limits of another, or gets its alerts.
-type Place<'a> = (Chain, &'a str);
-
 #[derive(Debug)]
 pub(crate) struct Network<'a> {
     pub name: String,
@@ -51,8 +45,7 @@ pub(crate) struct Network<'a> {
     pub existing: Option<&'a Value>,
     /// The pods of the namespace that report its head.
     pub nodes: u64,
-    /// The places of its components.
-    members: Vec<usize>,
+    members: Vec<&'a Component<'a>>,
     /// A relayer's endpoint as a reference, if its namespace has no node to ask.
     of_relayer: Option<Value>,
 }
@@ -86,61 +79,33 @@ pub fn propose(
     let standbys = relayer::prepare(inventory, &mut components);
     let mut pairs = find_pairs(inventory, &components);
     note_remote_signers(&mut components, &pairs);
-    let existing =
-        |kind, namespace: &str| if options.includes_existing { &[] } else { inventory.list(kind, namespace) };
-    let watched: Vec<_> = components
-        .iter()
-        .map(|component| find_policy(inventory, component).filter(|_| !options.includes_existing))
-        .collect();
     let chains = settle_chains(&mut components, &pairs);
-    let places: Vec<Place<'_>> = chains
-        .iter()
-        .zip(&components)
-        .map(|(chain, of)| (chain.clone(), of.workload.namespace.as_str()))
-        .collect();
-    let mut networks = group_networks(&components, &places, existing("Network", ""), &watched);
-    name_networks(&mut networks, inventory.list("Network", ""), options.includes_existing);
-    let names =
-        name_policies(&components, &watched, |namespace| list_names(existing("NodeHealthPolicy", namespace)));
-    let select = |component: &Component<'_>| {
-        relayer::select_with_standby(component, &standbys)
-            .or_else(|| choose_selector(component.workload, inventory))
-    };
-    let selectors: Vec<_> = components.iter().map(select).collect();
-    let upstreams = relayer::choose_upstreams(inventory, &mut pairs, &components, &watched);
+    let subjects = list_subjects(inventory, &components, chains, &standbys, options.includes_existing);
+    let stored = inventory.list("Network", "");
+    let mut networks = group_networks(&subjects, if options.includes_existing { &[] } else { stored });
+    name_networks(&mut networks, stored, options.includes_existing);
+    let upstreams = relayer::choose_upstreams(inventory, &mut pairs, &subjects);
 
-    let with_policies = (0..components.len()).filter(|at| selectors[*at].is_some() && watched[*at].is_none());
-    let used: BTreeSet<_> = with_policies
-        .flat_map(|at| list_joined(&components[at], &places[at], &networks).into_iter().chain([&places[at]]))
-        .collect();
-    let proxies = Proxies::describe(inventory, &components, &names, &selectors);
+    let with_policies = subjects.iter().filter(|of| of.selector.is_some() && of.existing.is_none());
+    let used: BTreeSet<_> =
+        with_policies.flat_map(|of| list_joined(of, &networks).into_iter().chain([&of.place])).collect();
+    let proxies = Proxies::describe(inventory, &subjects);
     let mut proposal = Proposal { resources: Vec::new(), rows: Vec::new(), left_out, proxies };
-    let objects = proposal.add_networks(&used, &networks, (inventory, &components), &options.references)?;
+    let objects = proposal.add_networks(&used, &networks, inventory, &options.references)?;
 
     let mut service_names = BTreeMap::new();
-    for (at, component) in components.iter().enumerate() {
-        let (workload, network) = (component.workload, &networks[&places[at]]);
-        let situation = Situation {
-            inventory,
-            component,
-            chain: &chains[at].1,
-            network,
-            has_selector: selectors[at].is_some(),
-            protection: &[],
-            policy: watched[at],
-        };
-        if let Some(selector) = &selectors[at] {
-            let is_upstream = upstreams.contains(&at);
-            inventory.add_bindings(&mut proposal.resources, (component, &names[at]), is_upstream, selector);
-        }
-        let Some(selector) = selectors[at].as_ref().filter(|_| watched[at].is_none()) else {
+    for (at, subject @ Subject { component, place, name, .. }) in subjects.iter().enumerate() {
+        let (workload, network, is_upstream) = (component.workload, &networks[place], upstreams.contains(&at));
+        let situation = Situation { inventory, subject, network, protection: &[] };
+        inventory.add_bindings(&mut proposal.resources, subject, is_upstream);
+        let Some(selector) = subject.selector.as_ref().filter(|_| subject.existing.is_none()) else {
             proposal.rows.push(Row::of(component, &network.name, advise(&situation)));
             continue;
         };
-        let steps = relayer::list_steps(component, &standbys, upstreams.contains(&at));
-        let mut policy = write_policy(component, &names[at], &network.name, selector.clone(), steps);
-        let joined = list_joined(component, &places[at], &networks);
-        let served = [&places[at]].into_iter().chain(joined.iter().copied());
+        let steps = relayer::list_steps(component, &standbys, is_upstream);
+        let mut policy = write_policy(subject, &network.name, selector.clone(), steps);
+        let joined = list_joined(subject, &networks);
+        let served = [place].into_iter().chain(joined.iter().copied());
         let gaps = relayer::write_source(
             &mut policy,
             component,
@@ -151,16 +116,16 @@ pub fn propose(
         }
         let own_pairs =
             &pairs[pairs.partition_point(|pair| pair.user < at)..pairs.partition_point(|pair| pair.user <= at)];
-        write_needs(&mut policy, own_pairs, at, &components, &chains, &names);
-        let observers = count_observers(network.members.iter().map(|at| &components[*at]), &workload.namespace);
+        write_needs(&mut policy, own_pairs, subject, &subjects);
+        let observers = count_observers(&network.members, &workload.namespace);
         let (object, counts) = (&objects[network.name.as_str()], (network.nodes, observers));
         let protection =
             &mut predict_protection(inventory, workload, &policy.object, object, counts).unwrap_or_default();
         fit_to_signer(protection, component, own_pairs.iter().map(|pair| &components[pair.needed]));
         let mut advice = advise(&Situation { protection, ..situation });
         advice.changes.extend(describe_missing_partner(component, own_pairs, &components));
-        advice.changes.extend(gaps.into_iter().chain(describe_unread_network(component, network, &chains[at])));
-        advice.changes.extend(relayer::describe_upstreams(inventory, own_pairs, &components, &names));
+        advice.changes.extend(gaps.into_iter().chain(describe_unread_network(subject, network)));
+        advice.changes.extend(relayer::describe_upstreams(inventory, own_pairs, &subjects));
         advice.changes.iter().for_each(|change| policy.remark(change));
         relayer::write_standby_commands(&mut policy, component, &standbys);
         proposal.rows.push(Row::of(component, &network.name, advice));
@@ -168,64 +133,19 @@ pub fn propose(
         let taken = service_names
             .entry(&workload.namespace)
             .or_insert_with(|| list_names(inventory.list("Service", &workload.namespace)));
-        // The name of a Service begins with a letter.
-        let name = take_name(
-            &format!("{:.48}-healthy", names[at].trim_start_matches(|first: char| !first.is_ascii_alphabetic())),
-            taken,
-        );
-        proposal.resources.extend(write_service(inventory, component, &name, selector));
-        if upstreams.contains(&at) {
-            proposal.resources.extend(relayer::write_upstream_service(inventory, component, &names[at], selector));
+        let service = take_name(&name_service(name, "healthy"), taken);
+        proposal.resources.extend(write_service(inventory, component, &service, selector));
+        if is_upstream {
+            proposal.resources.extend(relayer::write_upstream_service(inventory, component, name, selector));
         }
     }
     Ok(proposal)
 }
 
-fn describe_unread_network(component: &Component<'_>, network: &Network<'_>, (_, id): &Chain) -> Option<String> {
-    let is_unread = component.relayer.is_some() && !network.has_head() && !id.starts_with(UNKNOWN_CHAIN);
+fn describe_unread_network(subject: &Subject<'_>, network: &Network<'_>) -> Option<String> {
+    let is_unread = subject.component.relayer.is_some() && !network.has_head() && !subject.has_unknown_chain();
     let line = "`references: [{name: a, url: URL}]`";
     is_unread.then(|| format!("Network/{} has no references, so it cannot be read: add {line}", network.name))
-}
-
-/// The policy that watches it already.
-fn find_policy<'a>(inventory: &'a Inventory, component: &Component<'_>) -> Option<&'a Value> {
-    inventory.list_selecting("NodeHealthPolicy", component.workload).find(|policy| {
-        let network = inventory
-            .list("Network", "")
-            .iter()
-            .find(|network| network["metadata"]["name"] == policy["spec"]["network"]);
-        network.is_none_or(|network| network["spec"]["family"] == json!(component.guess.software.family()))
-    })
-}
-
-fn name_policies(
-    components: &[Component<'_>],
-    watched: &[Option<&Value>],
-    list_taken: impl Fn(&str) -> BTreeSet<String>,
-) -> Vec<String> {
-    let (mut taken, mut names) = (BTreeMap::new(), Vec::new());
-    for of_one_pod in components.chunk_by(|first, second| std::ptr::eq(first.workload, second.workload)) {
-        for component in of_one_pod {
-            let taken =
-                taken.entry(&component.workload.namespace).or_insert_with_key(|namespace| list_taken(namespace));
-            let wanted = format!(
-                "{}-{}",
-                component.workload.name,
-                if of_one_pod.len() > 1 { name_part(component) } else { "" }
-            );
-            names.push(
-                watched[names.len()].map_or_else(
-                    || take_name(&wanted, taken),
-                    |policy| text(&policy["metadata"]["name"]).to_owned(),
-                ),
-            );
-        }
-    }
-    names
-}
-
-fn allows(network: &Value, namespace: &str) -> bool {
-    items(&network["spec"]["allowedNamespaces"]).iter().any(|allowed| allowed == namespace)
 }
 
 fn is_of_chain(network: &Value, (family, id): &Chain) -> bool {
@@ -233,41 +153,31 @@ fn is_of_chain(network: &Value, (family, id): &Chain) -> bool {
 }
 
 /// Those that do not exist have no name yet.
-fn group_networks<'a, 'b>(
-    components: &[Component<'b>],
-    places: &[Place<'b>],
-    existing: &'a [Value],
-    watched: &[Option<&Value>],
-) -> BTreeMap<Place<'b>, Network<'a>> {
+fn group_networks<'a>(subjects: &[Subject<'a>], existing: &'a [Value]) -> BTreeMap<Place<'a>, Network<'a>> {
     let mut networks = BTreeMap::new();
-    let in_use: BTreeSet<_> = places
-        .iter()
-        .zip(watched)
-        .filter_map(|(place, policy)| Some((place, text(&(*policy)?["spec"]["network"]))))
-        .collect();
+    let in_use: BTreeSet<_> =
+        subjects.iter().filter_map(|of| Some((&of.place, text(&of.existing?["spec"]["network"])))).collect();
     // A relayer's own endpoint shows the head of a chain that has no node here.
-    let of_relayers = components.iter().enumerate().flat_map(|(at, component)| {
-        let served = component.relayer.iter().flat_map(|relayer| &relayer.chains);
-        served.map(move |chain| (at, ((Family::CometBFT, chain.id.clone()), places[at].1), Some(chain)))
+    let of_relayers = subjects.iter().flat_map(|of| {
+        let served = of.component.relayer.iter().flat_map(|relayer| &relayer.chains);
+        served.map(move |chain| (of.component, ((Family::CometBFT, chain.id.clone()), of.place.1), Some(chain)))
     });
-    for (at, place, relayed) in
-        places.iter().enumerate().map(|(at, place)| (at, place.clone(), None)).chain(of_relayers)
+    for (component, place, relayed) in
+        subjects.iter().map(|of| (of.component, of.place.clone(), None)).chain(of_relayers)
     {
         let network = networks.entry(place).or_insert_with_key(|place @ (chain, namespace)| {
             // A Network may give its chain by another name, such as the genesis hash.
             let is_used = |network: &&Value| {
-                network["spec"]["family"] == json!(chain.0)
-                    && in_use.contains(&(place, text(&network["metadata"]["name"])))
+                network["spec"]["family"] == json!(chain.0) && in_use.contains(&(place, name_of(network)))
             };
-            let is_open = |network: &&Value| allows(network, namespace) && is_of_chain(network, chain);
+            let is_open = |network: &&Value| allows_namespace(network, namespace) && is_of_chain(network, chain);
             let existing = existing.iter().find(is_used).or_else(|| existing.iter().find(is_open));
-            let name = existing.map_or_default(|of| text(&of["metadata"]["name"]).to_owned());
+            let name = existing.map_or_default(|of| name_of(of).to_owned());
             Network { name, existing, nodes: 0, members: Vec::new(), of_relayer: None }
         });
-        let component = &components[at];
         if let Some(relayed) = relayed {
-            let is_neighbour = |other: &usize| {
-                let (other, own) = (&components[*other], component.workload.namespace.as_str());
+            let is_neighbour = |other: &&Component<'_>| {
+                let own = component.workload.namespace.as_str();
                 let namespace = relayed.host.as_deref().map(|host| host.split('.').nth(1).unwrap_or(own));
                 // As a reference, a validator would vote on its own head.
                 let may_be_endpoint =
@@ -278,11 +188,11 @@ fn group_networks<'a, 'b>(
                 network.of_relayer = network.of_relayer.take().or_else(|| relayed.reference.clone());
             }
             if network.members.is_empty() && network.existing.is_none() {
-                network.members.push(at);
+                network.members.push(component);
             }
             continue;
         }
-        network.members.push(at);
+        network.members.push(component);
         if component.guess.software.is_node() && !component.is_follower() {
             network.nodes += component.workload.replicas;
         }
@@ -293,19 +203,16 @@ fn group_networks<'a, 'b>(
 /// A Network has the name of its chain, followed by its namespace if another namespace has that chain too. Applying it must
 /// replace no `stored` Network, except one of its own namespace that `is_printed_again`.
 fn name_networks(networks: &mut BTreeMap<Place<'_>, Network<'_>>, stored: &[Value], is_printed_again: bool) {
-    let (mut taken, mut namespaces) = (list_names(stored), BTreeMap::<Chain, usize>::new());
-    for (chain, _) in networks.keys() {
-        *namespaces.entry(chain.clone()).or_default() += 1;
-    }
+    let (mut taken, namespaces) = (list_names(stored), networks.keys().counts_by(|(chain, _)| chain.clone()));
     for ((chain @ (family, id), namespace), network) in networks.iter_mut().filter(|(_, of)| of.existing.is_none())
     {
         let plain = if id.starts_with(UNKNOWN_CHAIN) { id.clone() } else { chains::name_network(*family, id) };
         let [plain, qualified] = [&plain, &format!("{plain:.32}-{namespace}")].map(|name| shorten(name));
-        let mut own = stored.iter().filter(|of| is_printed_again && allows(of, namespace));
+        let mut own = stored.iter().filter(|of| is_printed_again && allows_namespace(of, namespace));
         let again =
             own.find_map(|of| [&plain, &qualified].into_iter().find(|name| of["metadata"]["name"] == **name));
-        let is_shared =
-            namespaces[chain] > 1 || stored.iter().any(|of| is_of_chain(of, chain) && !allows(of, namespace));
+        let is_shared = namespaces[chain] > 1
+            || stored.iter().any(|of| is_of_chain(of, chain) && !allows_namespace(of, namespace));
         network.name =
             again.cloned().unwrap_or_else(|| take_name(if is_shared { &qualified } else { &plain }, &mut taken));
     }
@@ -323,41 +230,12 @@ impl Component<'_> {
     }
 }
 
-fn name_part(component: &Component<'_>) -> &'static str {
-    match component.guess.software {
-        Software::Execution => "execution",
-        Software::Beacon => "consensus",
-        software => software.name(),
-    }
-}
-
-fn list_names(objects: &[Value]) -> BTreeSet<String> {
-    objects.iter().map(|object| text(&object["metadata"]["name"]).to_owned()).collect()
-}
-
-fn shorten(name: &str) -> String {
-    let name = Some(slug(&format!("{:.LONGEST_NAME$}", slug(name)))).filter(|name| !name.is_empty());
-    name.unwrap_or_else(|| "unnamed".into())
-}
-
-fn take_name(wanted: &str, taken: &mut BTreeSet<String>) -> String {
-    let wanted = shorten(wanted);
-    let mut name = wanted.clone();
-    for number in 2.. {
-        if taken.insert(name.clone()) {
-            break;
-        }
-        name = format!("{wanted}-{number}");
-    }
-    name
-}
-
 /// Only chains with nodes or references: while the head of a joined network is unknown, the relayer is never restarted.
 fn list_joined<'a, 'b>(
-    component: &Component<'_>,
-    own @ ((family, _), namespace): &Place<'b>,
+    subject: &Subject<'b>,
     networks: &'a BTreeMap<Place<'b>, Network<'_>>,
 ) -> Vec<&'a Place<'b>> {
+    let Subject { component, place: own @ ((family, _), namespace), .. } = subject;
     let named =
         component.chains.iter().filter(|_| is_client_of_many(component.guess.software)).flat_map(|of| &of.value);
     let known = named.filter_map(|id| networks.get_key_value(&((*family, id.clone()), *namespace)));
@@ -374,7 +252,7 @@ impl Proposal {
         &mut self,
         used: &BTreeSet<&Place<'a>>,
         networks: &'a BTreeMap<Place<'a>, Network<'_>>,
-        (inventory, components): (&Inventory, &'a [Component<'a>]),
+        inventory: &Inventory,
         references: &[Reference],
     ) -> Result<BTreeMap<&'a str, Value>, String> {
         let (mut objects, mut printed) = (BTreeMap::new(), Vec::new());
@@ -389,28 +267,25 @@ impl Proposal {
             .collect();
         for ((place, network), references) in printed.into_iter().zip(assign_references(references, &names)?) {
             let others = networks.iter().filter(|(other, _)| other.0 == place.0 && other.1 != place.1);
-            let elsewhere = others.flat_map(|(_, other)| &other.members).map(|at| &components[*at]);
-            objects.insert(
-                &network.name,
-                self.add_network(place, network, elsewhere, (inventory, components), references),
-            );
+            let elsewhere = others.flat_map(|(_, other)| &other.members).copied();
+            let suggested = suggest_reference(inventory, &network.members, elsewhere);
+            objects.insert(&network.name, self.add_network(place, network, suggested, inventory, references));
         }
         Ok(objects)
     }
 
-    /// Returns the object. `elsewhere`: the components of its chain in other namespaces.
-    fn add_network<'a>(
+    /// Returns the object. `suggested`: a reference in another namespace.
+    fn add_network(
         &mut self,
         ((family, id), namespace): &Place<'_>,
         network: &Network<'_>,
-        elsewhere: impl Iterator<Item = &'a Component<'a>>,
-        (inventory, all): (&Inventory, &'a [Component<'a>]),
+        suggested: Option<Value>,
+        inventory: &Inventory,
         references: Vec<Value>,
     ) -> Value {
-        let name = &network.name;
-        let members: Vec<_> = network.members.iter().map(|at| &all[*at]).collect();
+        let Network { name, members, .. } = network;
         let answers = || members.iter().filter_map(|member| member.answer.as_ref());
-        let mut resource = Resource::new("Network", json!({"name": name}));
+        let mut resource = Resource::new("Network", namespace, name);
         let guess = members.first().map(|first| first.guess.from.as_str()).filter(|_| answers().next().is_none());
         resource.set("family", json!(family), guess);
         let guesses: Option<Vec<_>> =
@@ -454,9 +329,7 @@ impl Proposal {
                 json!(on_hosts)
             ));
         }
-        if let Some(reference) =
-            suggest_reference(inventory, &members, elsewhere).filter(|_| references.is_empty())
-        {
+        if let Some(reference) = suggested.filter(|_| references.is_empty()) {
             let why = "shows whether the validator signs, but the owner of that namespace could get it restarted";
             resource.remark(&format!("references: [{reference}]  # {why}"));
         }

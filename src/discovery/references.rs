@@ -1,13 +1,15 @@
 //! The references of a Network: those that a user names on the command line, or a full node of the cluster.
 
-use mainstay_core::client::{items, slug, text};
-use mainstay_resources::{
-    Family,
-    policy::{PortName, Role},
-};
+use itertools::Itertools as _;
+use mainstay_core::client::{items, slug};
+use mainstay_resources::{Family, policy::Role};
 use serde_json::{Value, json};
 
-use super::{Inventory, examine::Component};
+use super::{
+    Inventory,
+    examine::Component,
+    objects::{name_of, read_target_port},
+};
 
 /// The limits of a Network.
 const MOST: usize = 16;
@@ -88,10 +90,9 @@ pub(crate) fn assign_references(
         let is_named = network.is_some() && networks.iter().any(|(name, id)| Some(*name) == wanted && name != id);
         let is_meant = |(name, id): &(&str, &str)| wanted == Some(if is_named { name } else { id });
         if !networks.iter().any(is_meant) {
-            let names: Vec<_> = networks.iter().map(|(name, _)| *name).collect();
             return Err(format!(
                 "--reference: write NETWORK=URL with one of the Networks that are printed, [{}]; edit one that exists with kubectl",
-                names.join(", ")
+                networks.iter().map(|(name, _)| name).join(", ")
             ));
         }
         for (own, _) in assigned.iter_mut().zip(networks).filter(|(_, network)| is_meant(network)) {
@@ -113,34 +114,33 @@ fn has_commits(component: &Component<'_>) -> bool {
 }
 
 /// The pods of a namespace at which the commits of their chain are read.
-pub(crate) fn count_observers<'a>(members: impl Iterator<Item = &'a Component<'a>>, namespace: &str) -> u64 {
-    let observers = members.filter(|member| member.workload.namespace == namespace && has_commits(member));
+pub(crate) fn count_observers(members: &[&Component<'_>], namespace: &str) -> u64 {
+    let observers = members.iter().filter(|member| member.workload.namespace == namespace && has_commits(member));
     observers.map(|member| member.workload.replicas).sum()
 }
 
 /// The Service of a full node of another namespace, if a validator is alone in its namespace. Without commits, its hang shows only after minutes.
 pub(crate) fn suggest_reference<'a>(
     inventory: &Inventory,
-    members: &[&'a Component<'a>],
+    members: &[&Component<'_>],
     elsewhere: impl Iterator<Item = &'a Component<'a>>,
 ) -> Option<Value> {
     let is_alone = |member: &&&Component<'_>| {
         member.role.value == Role::Validator
             && has_commits(member)
-            && count_observers(members.iter().copied(), &member.workload.namespace) < 2
+            && count_observers(members, &member.workload.namespace) < 2
     };
     members.iter().find(is_alone)?;
     let mut nodes = elsewhere.filter(|member| member.role.value != Role::Validator && has_commits(member));
     nodes.find_map(|node| {
-        let port = &node.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?.port.value;
+        let (port, number) = node.find_api_port()?;
         let declared = node.container.ports.iter().find(|declared| port.means(declared));
-        let number = if let PortName::Number(number) = port { *number } else { declared?.1 };
         let leads_there = |entry: &&Value| {
-            let target = if entry["targetPort"].is_null() { &entry["port"] } else { &entry["targetPort"] };
+            let target = read_target_port(entry);
             *target == number || declared.and_then(|(name, _)| name.as_ref()).is_some_and(|name| target == name)
         };
         inventory.list_selecting("Service", node.workload).find_map(|service| {
-            let (name, spec) = (text(&service["metadata"]["name"]), &service["spec"]);
+            let (name, spec) = (name_of(service), &service["spec"]);
             let entry = items(&spec["ports"]).iter().find(leads_there)?;
             // A headless Service maps no port.
             let port = if spec["clusterIP"] == "None" { u64::from(number) } else { entry["port"].as_u64()? };

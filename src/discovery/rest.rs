@@ -2,13 +2,8 @@
 
 use mainstay_core::client::{Setting, Software};
 use mainstay_resources::policy::PortName;
-use serde_json::Value;
 
-use super::{
-    Fact, Ports, Question,
-    container::Port,
-    examine::{Component, MOST_TRIES},
-};
+use super::{Fact, Ports, answers::get_json, container::Port, examine::Component};
 
 pub(crate) const USUAL_REST_PORT: u16 = 1317;
 const NAMES: [&str; 4] = ["rest", "lcd", "api", "rest-api"];
@@ -30,7 +25,7 @@ impl Component<'_> {
                 && self.workload.name_port(port) != rpc.port.value
         };
         let by_name = || container.ports.iter().find(is_named).filter(|_| setting.is_none());
-        let declared = container.ports.iter().find(|port| port.1 == number).or_else(by_name);
+        let declared = container.find_port(number).or_else(by_name);
         let port = declared.cloned().unwrap_or((None, number));
         (!container.is_private(&port) && self.workload.name_port(&port) != rpc.port.value)
             .then_some((port, declared.is_some() || setting.is_some()))
@@ -48,11 +43,8 @@ impl Component<'_> {
         // On the host's network, a port that the pod does not declare may be that of any process.
         let (port, _) =
             self.find_rest_port().filter(|(_, is_declared)| *is_declared || !workload.uses_host_network())?;
-        for pod in workload.pods.iter().filter(|pod| pod.ip.is_some()).take(MOST_TRIES) {
-            let Ok(reply) = ports.ask(pod, port.1, Question { path: NODE_INFO.into(), body: None }).await else {
-                continue;
-            };
-            let info: Value = serde_json::from_str(&reply.body).unwrap_or_default();
+        for pod in workload.list_pods_to_ask() {
+            let info = get_json(ports, pod, port.1, NODE_INFO).await;
             if chains.iter().any(|chain| info["default_node_info"]["network"] == **chain) {
                 return Some(Fact::answered(workload.name_port(&port)));
             }

@@ -80,7 +80,7 @@ pub(crate) fn choose_role(
                 .or_else(by_version)
                 .is_some_and(|client| matches!(client.signs, Signs::BySetting | Signs::OnlyByFlag))
                 || heard.is_on_ethereum
-                || container.ports.iter().any(|port| port.1 == 8551)
+                || container.find_port(8551).is_some()
                 || settings.all.iter().any(|setting| {
                     ["jwtsecret", "jwt-secret", "engine-jwt"].iter().any(|part| setting.name.contains(part))
                 })

@@ -11,7 +11,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     IN_ROTATION,
-    policy::{Matching, PortName, Role},
+    policy::{Matching, Role},
 };
 use serde_json::{Value, json};
 
@@ -20,6 +20,7 @@ use super::{
     examine::Component,
     inventory::WORKLOAD_KINDS,
     labels::advise_label,
+    objects::name_of,
     pairs::{drives, find_pairs},
     yaml::{Resource, format_document},
 };
@@ -57,6 +58,11 @@ fn follows_rotation(service: &Value) -> bool {
     !service["spec"]["selector"][IN_ROTATION].is_null()
 }
 
+/// The name of a Service begins with a letter.
+pub(crate) fn name_service(policy: &str, ending: &str) -> String {
+    format!("{:.48}-{ending}", policy.trim_start_matches(|first: char| !first.is_ascii_alphabetic()))
+}
+
 /// `None` if its Services follow already, or if no Service could select only its pods.
 pub(crate) fn write_service(
     inventory: &Inventory,
@@ -64,8 +70,7 @@ pub(crate) fn write_service(
     name: &str,
     selector: &Value,
 ) -> Option<Resource> {
-    let (workload, endpoint) =
-        (component.workload, component.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics)?);
+    let (workload, (port, number)) = (component.workload, component.find_api_port()?);
     if !component.can_be_rerouted()
         || workload.has_readiness_gate()
         || !selector["matchExpressions"].is_null()
@@ -74,16 +79,12 @@ pub(crate) fn write_service(
     {
         return None;
     }
-    let number = match &endpoint.port.value {
-        PortName::Number(number) => *number,
-        name @ PortName::Name(_) => component.container.ports.iter().find(|port| name.means(port))?.1,
-    };
     let mut labels = selector["matchLabels"].clone();
     labels[IN_ROTATION] = "true".into();
-    let mut service = Resource::new("Service", json!({"name": name, "namespace": workload.namespace}));
+    let mut service = Resource::new("Service", &workload.namespace, name);
     service.about = "Its pods that work, once the policy acts. `mainstay discover --services` does the same for the Services that you have.".into();
     service.set("selector", labels, None);
-    service.set("ports", json!([{"name": "rpc", "port": number, "targetPort": endpoint.port.value}]), None);
+    service.set("ports", json!([{"name": "rpc", "port": number, "targetPort": port}]), None);
     Some(service)
 }
 
@@ -133,8 +134,7 @@ impl ServiceChanges {
                 .list_selecting("Service", workload)
                 .filter(|service| as_patches || !follows_rotation(service))
             {
-                let (name, spec) =
-                    (format!("{}/{}", workload.namespace, text(&service["metadata"]["name"])), &service["spec"]);
+                let (name, spec) = (format!("{}/{}", workload.namespace, name_of(service)), &service["spec"]);
                 if names_single_pods(service) || !seen.insert(name.clone()) {
                     continue;
                 }
@@ -162,7 +162,7 @@ impl ServiceChanges {
                         let template = json!({"template": {"metadata": {"labels": label}}});
                         changes.add_patch(("apps/v1", kind), (namespace, name), &template);
                     }
-                    let name = text(&service["metadata"]["name"]);
+                    let name = name_of(service);
                     changes.add_patch(("v1", "Service"), (&workload.namespace, name), &json!({"selector": label}));
                 } else {
                     changes.services.push(add_label(service.clone()));

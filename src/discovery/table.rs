@@ -1,7 +1,8 @@
 //! The table of what was found, for a person.
 
-use std::{collections::BTreeMap, fmt::Write as _};
+use std::fmt::Write as _;
 
+use itertools::Itertools as _;
 use mainstay_core::signal::text::line;
 
 use super::{Proposal, Silence, advice::Advice, examine::Component};
@@ -53,37 +54,25 @@ impl Proposal {
         let widths: Vec<_> = (0..HEADINGS.len()).map(width).collect();
         let mut table = String::new();
         for cells in all().filter(|_| self.has_findings()) {
-            let padded: Vec<_> = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).collect();
-            let _ = writeln!(table, "{}", padded.join("  ").trim_end());
+            let padded = cells.iter().zip(&widths).map(|(cell, width)| format!("{cell:width$}")).join("  ");
+            let _ = writeln!(table, "{}", padded.trim_end());
         }
-        let (mut changes, mut places) = (Vec::<(&str, Vec<String>)>::new(), BTreeMap::new());
-        let advised = self.rows.iter().flat_map(|row| row.changes.iter().map(|change| (&row.cells, change)));
-        for ([namespace, name, ..], change) in advised {
-            let workload = format!("{namespace}/{name}");
-            let place = *places.entry(change).or_insert(changes.len());
-            match changes.get_mut(place) {
-                Some((_, workloads)) => {
-                    workloads.extend((workloads.last() != Some(&workload)).then_some(workload));
-                }
-                None => changes.push((change, vec![workload])),
-            }
-        }
-        if !changes.is_empty() {
+        let advised = self.rows.iter().flat_map(|Row { cells: [namespace, name, ..], changes }| {
+            changes.iter().map(move |change| (change, format!("{namespace}/{name}")))
+        });
+        let workloads = advised.into_group_map();
+        if !workloads.is_empty() {
             table += "\nTo let Mainstay do more:\n";
         }
-        for (change, workloads) in changes {
-            let _ = writeln!(table, "  {}: {}", join_names(&workloads), line(change));
+        for change in self.rows.iter().flat_map(|row| &row.changes).unique() {
+            let names = workloads[change].iter().dedup().cloned().collect_vec();
+            let _ = writeln!(table, "  {}: {}", join_names(&names), line(change));
         }
         if !self.left_out.is_empty() {
             table += "\nLeft out:\n";
         }
         for (reason, names) in &self.left_out {
-            let _ = writeln!(
-                table,
-                "  {}: {}",
-                names.iter().map(|name| line(name)).collect::<Vec<_>>().join(", "),
-                line(reason)
-            );
+            let _ = writeln!(table, "  {}: {}", names.iter().map(|name| line(name)).join(", "), line(reason));
         }
         if self.has_findings() && self.resources.is_empty() {
             table += "\nNothing is printed. --include-existing also prints the policies that exist.\n";

@@ -2,10 +2,11 @@
 
 use std::fmt::Write as _;
 
+use itertools::Itertools as _;
 use mainstay_core::signal::text::line;
 use serde_json::{Value, json};
 
-use super::Proposal;
+use super::{Proposal, objects::describe_object};
 
 /// What YAML 1.1, and so kubectl, would not read as text.
 const NOT_TEXT: [&str; 9] = ["true", "false", "yes", "no", "on", "off", "y", "n", "null"];
@@ -34,7 +35,7 @@ fn format_value(value: &Value) -> String {
                 text.ends_with(char::is_alphabetic) && text.parse::<mainstay_resources::Duration>().is_ok();
             if is_word || is_duration { text.clone() } else { value.to_string() }
         }
-        Value::Array(all) => format!("[{}]", all.iter().map(format_value).collect::<Vec<_>>().join(", ")),
+        Value::Array(all) => format!("[{}]", all.iter().map(format_value).join(", ")),
         Value::Object(fields) => {
             let mut fields: Vec<_> = fields.iter().collect();
             fields.sort_by_key(|(name, _)| {
@@ -43,10 +44,14 @@ fn format_value(value: &Value) -> String {
             });
             let field =
                 |(name, value): (&String, _)| format!("{}: {}", format_value(&json!(name)), format_value(value));
-            format!("{{{}}}", fields.into_iter().map(field).collect::<Vec<_>>().join(", "))
+            format!("{{{}}}", fields.into_iter().map(field).join(", "))
         }
         other => other.to_string(),
     }
+}
+
+pub(crate) fn format_documents(objects: &[(&str, Value)]) -> String {
+    objects.iter().map(|(about, object)| format_document(about, object)).join("---\n")
 }
 
 /// Any object, below a comment unless that is empty.
@@ -85,10 +90,8 @@ fn format_block(value: &Value, indent: usize) -> Vec<String> {
     let of_fields = fields.into_iter().flat_map(|(name, field)| {
         let (start, inner) = (format_value(&json!(name)) + ":", if field.is_array() { "" } else { "  " });
         inline_or_literal(&start, field).unwrap_or_else(|| {
-            [start]
-                .into_iter()
-                .chain(format_block(field, indent + inner.len()).into_iter().map(|line| format!("{inner}{line}")))
-                .collect()
+            let lines = format_block(field, indent + inner.len()).into_iter();
+            [start].into_iter().chain(lines.map(|line| format!("{inner}{line}"))).collect()
         })
     });
     let of_items = value.as_array().into_iter().flatten().flat_map(|item| {
@@ -104,14 +107,8 @@ fn format_block(value: &Value, indent: usize) -> Vec<String> {
 }
 
 impl Resource {
-    pub fn new(kind: &str, metadata: Value) -> Self {
-        let version = if kind == "Service" {
-            "v1".into()
-        } else {
-            format!("{}/{}", mainstay_resources::GROUP, mainstay_resources::VERSION)
-        };
-        let mut object = json!({"apiVersion": version, "kind": kind, "spec": {}});
-        object["metadata"] = metadata;
+    pub fn new(kind: &str, namespace: &str, name: &str) -> Self {
+        let object = describe_object(kind, namespace, name, json!({"spec": {}}));
         Self { about: String::new(), object, lines: Vec::new() }
     }
 

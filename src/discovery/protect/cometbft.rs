@@ -9,7 +9,7 @@ use super::{
     key_steps, retain,
     tmkms::{STATE_CLAIM, Tmkms},
 };
-use crate::rest::USUAL_REST_PORT;
+use crate::{container::list_ports, objects::list_mounts, rest::USUAL_REST_PORT};
 
 pub(super) const KEY_FILE: &str = "priv_validator_key.json";
 pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
@@ -17,23 +17,25 @@ pub(super) const SUBCOMMANDS: [&str; 2] = ["start", "node"];
 pub(super) const NODE_KEY_FILE: &str = "node_key.json";
 const SOCKET: &str = "/mainstay/socket/privval.sock";
 
-/// An init container may copy the configuration for the node.
+/// Those of the node first. An init container may copy the configuration for it.
+fn list_settings(validator: &Validator<'_>) -> impl Iterator<Item = Settings> {
+    let containers = [validator.container()].into_iter().chain(items(&validator.pod()["initContainers"]));
+    containers.map(|container| validator.read_setup(container).settings)
+}
+
 fn find_rpc_address(validator: &Validator<'_>) -> Option<Setting> {
-    let mut containers = [validator.container()].into_iter().chain(items(&validator.pod()["initContainers"]));
-    containers
-        .find_map(|container| validator.read_setup(container).settings.find_all(&["rpc-laddr"]).next().cloned())
+    list_settings(validator).find_map(|settings| settings.find_all(&["rpc-laddr"]).next().cloned())
 }
 
 pub(super) fn find_rpc_port(validator: &Validator<'_>) -> u16 {
     let configured = find_rpc_address(validator).as_ref().and_then(Setting::port);
-    let named =
-        crate::container::list_ports(validator.container()).find(|(name, _)| name.as_deref() == Some("rpc"));
+    let named = list_ports(validator.container()).find(|(name, _)| name.as_deref() == Some("rpc"));
     configured.or(named.map(|(_, number)| number)).unwrap_or(26657)
 }
 
 /// The Secret from which the node reads its key, and the entry of it.
 fn find_mounted_key<'a>(validator: &Validator<'a>, configured: &str) -> Option<(&'a str, String)> {
-    items(&validator.container()["volumeMounts"]).iter().find_map(|mount| {
+    list_mounts(validator.container()).find_map(|mount| {
         let (secret, path) =
             (&validator.find_volume(mount)["secret"], text(&mount["mountPath"]).trim_end_matches('/'));
         let file = match mount["subPath"].as_str() {
@@ -59,9 +61,8 @@ fn find_other_file(validator: &Validator<'_>, settings: &Settings, mount: &Value
 }
 
 pub(super) fn find_remote_signer(validator: &Validator<'_>) -> Option<String> {
-    let containers = [validator.container()].into_iter().chain(items(&validator.pod()["initContainers"]));
-    let mut all = containers.map(|container| validator.read_setup(container).settings);
-    all.find_map(|settings| settings.find_enabled(&["priv-validator-laddr"]).map(Setting::describe))
+    list_settings(validator)
+        .find_map(|settings| settings.find_enabled(&["priv-validator-laddr"]).map(Setting::describe))
 }
 
 /// The Secret with the key file and its entry, and all Secrets that may have the key.
@@ -110,7 +111,7 @@ pub(super) fn convert(
     choices: &Choices,
     tmkms: Option<&Tmkms<'_>>,
 ) -> Result<Conversion, String> {
-    let settings = validator.read_setup(validator.container()).settings;
+    let settings = validator.read_settings();
     let configured = settings.find(&["priv-validator-key-file"]).map_or("", |setting| &setting.value);
     let (key, mut key_secrets) = find_key(validator, choices, configured);
     key_secrets.extend(tmkms.into_iter().flat_map(Tmkms::list_secrets));
@@ -155,10 +156,10 @@ pub(super) fn convert(
         }
     }
     let mut source = json!({"name": "rpc", "cometbft": {"port": port}});
-    if crate::container::list_ports(node).any(|(_, number)| number == USUAL_REST_PORT && number != port) {
+    if list_ports(node).any(|(_, number)| number == USUAL_REST_PORT && number != port) {
         source["cometbft"]["rest"] = json!(USUAL_REST_PORT);
     }
-    if crate::container::list_ports(node).all(|(_, number)| number != port) {
+    if list_ports(node).all(|(_, number)| number != port) {
         append(&mut node["ports"], [json!({"name": "rpc", "containerPort": port})]);
     }
     volumes.extend(key_volume);

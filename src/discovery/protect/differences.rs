@@ -1,11 +1,11 @@
 //! What a member has otherwise than the validator. It is found by comparing the two, so that no change can go unsaid.
 
-use std::collections::BTreeSet;
-
+use itertools::Itertools as _;
 use mainstay_core::client::{items, text};
 use serde_json::Value;
 
-use super::{Conversion, Validator, command::CommandLine, validator::list_all_containers};
+use super::{Conversion, Validator, command::CommandLine};
+use crate::objects::{list_all_containers, list_mounts, name_of};
 
 /// Values are printed only where Mainstay has chosen them: the others may be secrets.
 pub(super) fn list_notes(validator: &Validator<'_>, conversion: &Conversion, template: &Value) -> Vec<String> {
@@ -15,10 +15,9 @@ pub(super) fn list_notes(validator: &Validator<'_>, conversion: &Conversion, tem
     let variables = items(&former["env"])
         .iter()
         .filter(|lost| items(&node["env"]).iter().all(|own| own["name"] != lost["name"]));
-    let mounts =
-        items(&former["volumeMounts"]).iter().filter(|mount| !items(&node["volumeMounts"]).contains(mount));
+    let mounts = list_mounts(former).filter(|mount| !items(&node["volumeMounts"]).contains(mount));
     let labels = validator.labels().into_keys().filter(|label| template["metadata"]["labels"][label].is_null());
-    let claims = items(&former["volumeMounts"]).iter().filter(|mount| validator.is_claim(mount));
+    let claims = list_mounts(former).filter(|mount| validator.is_claim(mount));
     let sidecars =
         list_all_containers(validator.pod()).filter(|container| *container != former).filter(|container| {
             container["restartPolicy"] == "Always" || items(&validator.pod()["containers"]).contains(container)
@@ -88,18 +87,14 @@ fn list_new_flags(former: &CommandLine, line: &CommandLine) -> Vec<String> {
 
 fn list_lost_flags(former: &CommandLine, line: &CommandLine) -> Vec<String> {
     let lost = former.list_flags().filter(|(_, name)| line.list_flags().all(|(_, own)| own != *name));
-    lost.map(|(flag, _)| flag.to_owned()).collect::<BTreeSet<_>>().into_iter().collect()
+    lost.map(|(flag, _)| flag.to_owned()).sorted().dedup().collect()
 }
 
 /// The names of the fields that differ, except those that have a note of their own.
 fn list_changed(former: &Value, new: &Value, except: &[&str]) -> Vec<String> {
-    let fields: BTreeSet<_> =
-        [former, new].into_iter().filter_map(Value::as_object).flat_map(serde_json::Map::keys).collect();
-    fields
-        .into_iter()
-        .filter(|field| !except.contains(&field.as_str()) && former[field] != new[field])
-        .cloned()
-        .collect()
+    let fields =
+        [former, new].into_iter().filter_map(Value::as_object).flat_map(serde_json::Map::keys).sorted().dedup();
+    fields.filter(|field| !except.contains(&field.as_str()) && former[field] != new[field]).cloned().collect()
 }
 
 /// The same of the two policies.
@@ -109,12 +104,7 @@ pub(super) fn compare_policies(former: &Value, policy: &Value) -> Option<String>
         .into_iter()
         .chain(steps.iter().map(String::as_str))
         .filter(|path| former["spec"].pointer(path) != policy.pointer(path));
-    let names: Vec<_> = changed.map(|path| path[1..].replace('/', ".")).collect();
-    (!names.is_empty()).then(|| {
-        format!(
-            "the members' policy acts (mode Enforce), and differs from policy {} in {}",
-            text(&former["metadata"]["name"]),
-            names.join(", ")
-        )
-    })
+    let (names, name) = (changed.map(|path| path[1..].replace('/', ".")).join(", "), name_of(former));
+    (!names.is_empty())
+        .then(|| format!("the members' policy acts (mode Enforce), and differs from policy {name} in {names}"))
 }

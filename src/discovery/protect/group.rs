@@ -5,10 +5,11 @@ use mainstay_resources::{Duration, REPLACES};
 use serde_json::{Value, json};
 
 use super::{Choices, Keys, Software, Validator, member::SIGNER, repairs::Repairs};
-use crate::selector::{Labels, selects};
+use crate::{
+    objects::{allows_namespace, name_of},
+    selector::{Labels, selects},
+};
 
-const OWN: &str = "mainstay.dev/v1alpha1";
-const RBAC: &str = "rbac.authorization.k8s.io";
 /// A `StatefulSet` and a `CronJob` may have 52 characters, and the longest ending has eight.
 const LONGEST_NAME: usize = 44;
 const LEAST_WINDOW: u64 = 4;
@@ -21,10 +22,9 @@ pub(super) struct Group<'a> {
     pub members: Vec<String>,
     /// Those that all members have.
     pub labels: Labels,
-    additional_keys: &'a [String],
-    allowed_misses: Option<u64>,
+    keys: &'a Keys,
     network: &'a Value,
-    sites: Option<super::Sites>,
+    sites: Option<&'a super::Sites>,
 }
 
 fn find_selector(object: &Value) -> Value {
@@ -35,13 +35,18 @@ fn find_selector(object: &Value) -> Value {
     }
 }
 
-pub(super) fn is_selected_by(object: &Value, labels: &Labels) -> bool {
+fn is_selected_by(object: &Value, labels: &Labels) -> bool {
     let selector = find_selector(object);
     selector.is_object() && selects(&selector, labels)
 }
 
+/// The objects of a kind that select the validator's pod.
+pub(super) fn list_selecting<'a>(validator: &Validator<'a>, kind: &str) -> impl Iterator<Item = &'a Value> {
+    validator.list(kind).filter(|object| is_selected_by(object, &validator.labels()))
+}
+
 pub(super) fn find_policy<'a>(validator: &Validator<'a>) -> Option<&'a Value> {
-    validator.list("NodeHealthPolicy").find(|policy| is_selected_by(policy, &validator.labels()))
+    list_selecting(validator, "NodeHealthPolicy").next()
 }
 
 pub(super) fn find_network<'a>(
@@ -54,12 +59,12 @@ pub(super) fn find_network<'a>(
         (validator.namespace, named.or_else(|| find_policy(validator)?["spec"]["network"].as_str()));
     // A validator client does not say its chain in an answer.
     let public_chain = |name: &str| crate::chains::resolve(mainstay_resources::Family::EthereumConsensus, name);
-    let settings = validator.read_setup(validator.container()).settings;
+    let settings = validator.read_settings();
     let configured = settings.find(&["network"]).and_then(|setting| public_chain(&setting.value));
     let fits = |network: &&Value| {
         let spec = &network["spec"];
         spec["family"] == family
-            && items(&spec["allowedNamespaces"]).contains(&json!(namespace))
+            && allows_namespace(network, namespace)
             && keys.chain_id.as_ref().is_none_or(|id| spec["chainId"] == *id)
             && public_chain(text(&spec["chainId"])).zip(configured.as_ref()).is_none_or(|(its, own)| its == *own)
             && named.is_none_or(|name| network["metadata"]["name"] == name)
@@ -89,7 +94,7 @@ fn choose_labels(validator: &Validator<'_>) -> Result<Labels, String> {
             return Err(format!(
                 "{} {} would select the members too: let it select by a label",
                 text(&object["kind"]),
-                text(&object["metadata"]["name"])
+                name_of(object)
             ));
         }
     }
@@ -104,24 +109,24 @@ pub(super) fn describe_role(
     rules: &Value,
     accounts: &[String],
 ) -> [Value; 2] {
-    let subjects: Vec<_> = accounts
-        .iter()
-        .map(|name| json!({"kind": "ServiceAccount", "name": name, "namespace": validator.namespace}))
-        .collect();
-    let binding = json!({"roleRef": {"apiGroup": RBAC, "kind": kind, "name": name}, "subjects": subjects});
-    [(kind, json!({"rules": rules})), (&format!("{kind}Binding"), binding)]
-        .map(|(kind, fields)| validator.describe(&format!("{RBAC}/v1"), kind, name, fields))
+    let describe = |name| json!({"kind": "ServiceAccount", "name": name, "namespace": validator.namespace});
+    let role = json!({"apiGroup": "rbac.authorization.k8s.io", "kind": kind, "name": name});
+    let binding = json!({"roleRef": role, "subjects": accounts.iter().map(describe).collect::<Value>()});
+    [
+        validator.describe(kind, name, json!({"rules": rules})),
+        validator.describe(&format!("{kind}Binding"), name, binding),
+    ]
 }
 
 impl<'a> Group<'a> {
-    pub fn plan(validator: &'a Validator<'a>, keys: &'a Keys, choices: &Choices) -> Result<Self, String> {
+    pub fn plan(validator: &'a Validator<'a>, keys: &'a Keys, choices: &'a Choices) -> Result<Self, String> {
         let network = find_network(validator, keys, choices.network.as_deref())?;
-        let (key, additional_keys) = keys.public.split_first().ok_or("it has no key")?;
+        let key = keys.public.first().ok_or("it has no key")?;
         let chain = text(&network["spec"]["chainId"]);
         if chain.starts_with(crate::membership::UNKNOWN_CHAIN) {
             return Err(format!(
                 "Network {} has no real chain id, so the signer would refuse every vote: write that of the genesis into its chainId",
-                text(&network["metadata"]["name"])
+                name_of(network)
             ));
         }
         let identity = mainstay_signing::identity_name(chain, key);
@@ -129,16 +134,8 @@ impl<'a> Group<'a> {
             .take(choices.sites.as_ref().map_or(choices.members.into(), |sites| sites.names.len()))
             .map(String::from)
             .collect();
-        let group = Self {
-            validator,
-            identity,
-            members,
-            labels: choose_labels(validator)?,
-            additional_keys,
-            allowed_misses: keys.allowed_misses,
-            network,
-            sites: choices.sites.clone(),
-        };
+        let labels = choose_labels(validator)?;
+        let group = Self { validator, identity, members, labels, keys, network, sites: choices.sites.as_ref() };
         group.check_names().map(|()| group)
     }
 
@@ -153,13 +150,12 @@ impl<'a> Group<'a> {
         let find = |kind: &str, name: &str| self.validator.get(kind, name);
         let is_foreign = |object: &&Value| find_selector(object)["matchLabels"][SIGNER] != name;
         let sets = self.members.iter().filter_map(|member| find("StatefulSet", &self.name_set(member)));
+        let shared = SELECTING
+            .into_iter()
+            .chain(["NetworkPolicy"])
+            .filter_map(|kind| find(kind, &self.name_shared_objects()));
         let taken = sets
-            .chain(
-                SELECTING
-                    .into_iter()
-                    .chain(["NetworkPolicy"])
-                    .filter_map(|kind| find(kind, &self.name_shared_objects())),
-            )
+            .chain(shared)
             .find(is_foreign)
             .or(find("FailoverGroup", name).filter(|group| group["spec"]["identity"] != self.identity))
             .or(find("SigningIdentity", &self.identity).filter(|identity| {
@@ -169,7 +165,7 @@ impl<'a> Group<'a> {
             Err(format!(
                 "{} {} exists for something else, and would be replaced: remove it if it is not in use",
                 text(&object["kind"]),
-                text(&object["metadata"]["name"])
+                name_of(object)
             ))
         })
     }
@@ -193,7 +189,7 @@ impl<'a> Group<'a> {
 
     /// As many blocks as fit into this time (milliseconds), and at most a tenth of the misses for which the chain jails.
     fn choose_window(&self, time: u64, most: u64) -> u64 {
-        let below_jail = self.allowed_misses.map_or(most, |misses| (misses / 10).max(LEAST_WINDOW));
+        let below_jail = self.keys.allowed_misses.map_or(most, |misses| (misses / 10).max(LEAST_WINDOW));
         (time / self.block_time()).clamp(20, most).min(below_jail)
     }
 
@@ -215,9 +211,9 @@ impl<'a> Group<'a> {
                 (json!(self.choose_window(120_000, 200)), json!({"gate": {}}));
         } else {
             (identity["additionalKeys"], group["handover"]) =
-                (json!(self.additional_keys), json!({"keymanager": {}}));
+                (json!(self.keys.public[1..]), json!({"keymanager": {}}));
         }
-        if let Some(sites) = &self.sites {
+        if let Some(sites) = self.sites {
             // Ten minutes of blocks: when the arbiter fails, a person has at least five.
             identity["window"] = json!(self.choose_window(600_000, 1_000));
             for (index, site) in sites.names.iter().enumerate() {
@@ -232,7 +228,7 @@ impl<'a> Group<'a> {
         let kept = json!({"annotations": {"argocd.argoproj.io/sync-options": "Prune=false",
             "helm.sh/resource-policy": "keep", "kustomize.toolkit.fluxcd.io/prune": "disabled"}});
         let mut group = json!({"metadata": kept, "spec": group});
-        if self.sites.as_ref().is_none_or(super::Sites::has_former_validator) {
+        if self.sites.is_none_or(super::Sites::has_former_validator) {
             group["metadata"]["annotations"][REPLACES] = json!(replaces);
         }
         let allow = |resource: &str, verb: &str| json!({"apiGroups": ["mainstay.dev"], "resources": [resource], "resourceNames": [self.identity], "verbs": [verb]});
@@ -240,45 +236,26 @@ impl<'a> Group<'a> {
         let accounts: Vec<_> = self.members.iter().map(|member| self.name_set(member)).collect();
         let [role, binding] =
             describe_role(validator, "ClusterRole", &format!("{namespace}.{name}.signer"), &rules, &accounts);
-        let with_spec = |version: &str, kind: &str, spec: Value| {
-            validator.describe(version, kind, &shared, json!({"spec": spec}))
-        };
+        let with_spec = |kind: &str, spec: Value| validator.describe(kind, &shared, json!({"spec": spec}));
+        let identity =
+            validator.describe("SigningIdentity", &self.identity, json!({"metadata": kept, "spec": identity}));
+        let budget =
+            json!({"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow", "selector": self.selector()});
+        let service = json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": {SIGNER: name}});
         vec![
-            (
-                "The key. No member signs before `mainstay adopt`.",
-                validator.describe(
-                    OWN,
-                    "SigningIdentity",
-                    &self.identity,
-                    json!({"metadata": kept, "spec": identity}),
-                ),
-            ),
+            ("The key. No member signs before `mainstay adopt`.", identity),
             ("All that a signer may do.", role),
             ("", binding),
             (
                 "It keeps the former validator from starting again, so only a person deletes it.",
-                validator.describe(OWN, "FailoverGroup", name, group),
+                validator.describe("FailoverGroup", name, group),
             ),
             (
                 "A fault costs a failover and a restart. Only those that do not help count against the budget.",
-                with_spec(OWN, "NodeHealthPolicy", policy),
+                with_spec("NodeHealthPolicy", policy),
             ),
-            (
-                "",
-                with_spec(
-                    "policy/v1",
-                    "PodDisruptionBudget",
-                    json!({"maxUnavailable": 1, "unhealthyPodEvictionPolicy": "AlwaysAllow", "selector": self.selector()}),
-                ),
-            ),
-            (
-                "",
-                with_spec(
-                    "v1",
-                    "Service",
-                    json!({"clusterIP": "None", "publishNotReadyAddresses": true, "selector": {SIGNER: name}}),
-                ),
-            ),
+            ("", with_spec("PodDisruptionBudget", budget)),
+            ("", with_spec("Service", service)),
         ]
     }
 
@@ -311,22 +288,17 @@ impl<'a> Group<'a> {
 
     /// The objects that select the validator and no member.
     pub fn list_left_behind(&self, kind: &'static str) -> impl Iterator<Item = &'a Value> {
-        self.validator.list(kind).filter(|object| {
-            is_selected_by(object, &self.validator.labels()) && !is_selected_by(object, &self.labels)
-        })
+        list_selecting(self.validator, kind).filter(|object| !is_selected_by(object, &self.labels))
     }
 
     pub fn list_notes(&self) -> Vec<String> {
         let label = format!("{SIGNER}={}", self.validator.name);
         let services = self.list_left_behind("Service").map(|service| {
-            format!(
-                "Service {} will lead to no member: if it should, let it select {label}",
-                text(&service["metadata"]["name"])
-            )
+            format!("Service {} will lead to no member: if it should, let it select {label}", name_of(service))
         });
         let mut notes: Vec<_> = services.collect();
         if self.validator.software == Software::CometBft {
-            if self.allowed_misses.is_none() {
+            if self.keys.allowed_misses.is_none() {
                 notes.push("the chain's limit for jail is unknown: if the group reports `Renewing: False`, keep the window below a tenth of the blocks that a validator may miss".into());
             }
             notes.push("genesis, config.toml and data have to come from the pod's ConfigMaps, its init containers or its peers".into());

@@ -1,9 +1,10 @@
 //! The job that carries the slashing protection of the former validator client to the members.
 
-use mainstay_core::client::{items, text};
+use mainstay_core::client::items;
 use serde_json::{Value, json};
 
 use super::{Validator, append, group::describe_role, lodestar, member, retain};
+use crate::objects::{list_mounts, name_of};
 
 const FILE: &str = "/mainstay/export/interchange.json";
 
@@ -47,15 +48,15 @@ pub(super) fn describe_export(
     let arguments = ["store-history".into(), FILE.into(), format!("--config-map={name}")];
     let store = member::describe_own_container(validator, "store", image, &arguments, vec![shared])?;
     let spec = &validator.workload["spec"];
-    let claims = items(&spec["volumeClaimTemplates"]).iter().map(|claim| {
-  let (volume, ordinal) = (text(&claim["metadata"]["name"]), spec["ordinals"]["start"].as_u64().unwrap_or(0));
-  json!({"name": volume, "persistentVolumeClaim": {"claimName": format!("{volume}-{}-{ordinal}", validator.name)}})
- });
+    let ordinal = spec["ordinals"]["start"].as_u64().unwrap_or(0);
+    let claims = items(&spec["volumeClaimTemplates"]).iter().map(name_of).map(|volume| {
+        let claim = format!("{volume}-{}-{ordinal}", validator.name);
+        json!({"name": volume, "persistentVolumeClaim": {"claimName": claim}})
+    });
     append(&mut pod["volumes"], claims.chain([json!({"name": "mainstay-export", "emptyDir": {}})]));
     // They may fetch the parameters of the chain. Those that touch its data do not run again.
     retain(&mut pod, "initContainers", |init| {
-        init["restartPolicy"].is_null()
-            && !items(&init["volumeMounts"]).iter().any(|mount| validator.is_claim(mount))
+        init["restartPolicy"].is_null() && !list_mounts(init).any(|mount| validator.is_claim(mount))
     });
     append(&mut pod["initContainers"], [export]);
     (pod["containers"], pod["restartPolicy"]) = (json!([store]), json!("OnFailure"));
@@ -68,14 +69,14 @@ pub(super) fn describe_export(
     Ok(vec![
         (
             "The job below fills it. No member signs before that.",
-            validator.describe("v1", "ConfigMap", &name, json!({})),
+            validator.describe("ConfigMap", &name, json!({})),
         ),
         ("", account),
         ("", role),
         ("", binding),
         (
             "Run once by hand, after the former client has stopped: it exports the slashing protection.",
-            validator.describe("batch/v1", "CronJob", &name, job),
+            validator.describe("CronJob", &name, job),
         ),
     ])
 }

@@ -1,13 +1,15 @@
 //! Who may connect to the members. The signer's port shows which member signs, and so which one to attack.
 
-use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
 use super::{
     Choices, Software,
-    group::{Group, is_selected_by},
+    group::{Group, list_selecting},
 };
-use crate::container::list_ports;
+use crate::{
+    container::list_ports,
+    objects::{name_of, restricts_ingress},
+};
 
 const PEER_PORT: u16 = 26656;
 
@@ -16,10 +18,10 @@ pub(super) fn describe(group: &Group<'_>, choices: &Choices) -> Vec<(&'static st
     let shared = group.name_shared_objects();
     let describe = |name: &str, mut spec: Value| {
         spec["podSelector"] = group.selector();
-        group.validator.describe("networking.k8s.io/v1", "NetworkPolicy", name, json!({"spec": spec}))
+        group.validator.describe("NetworkPolicy", name, json!({"spec": spec}))
     };
     let copies = group.list_left_behind("NetworkPolicy").map(|former| {
-        let name = format!("{}-{shared}", text(&former["metadata"]["name"]));
+        let name = format!("{}-{shared}", name_of(former));
         ("The members are as closed as the former validator.", describe(&name, former["spec"].clone()))
     });
     let select = |namespace: &String| json!({"matchLabels": {"kubernetes.io/metadata.name": namespace}});
@@ -40,10 +42,7 @@ pub(super) fn describe(group: &Group<'_>, choices: &Choices) -> Vec<(&'static st
 /// Policies add up, so a rule for everyone would undo one that keeps the validator behind its sentries.
 fn find_open_peer_port(group: &Group<'_>) -> Option<u16> {
     let validator = group.validator;
-    let is_closed = validator.list("NetworkPolicy").any(|policy| {
-        let kinds = items(&policy["spec"]["policyTypes"]);
-        is_selected_by(policy, &validator.labels()) && (kinds.is_empty() || kinds.contains(&json!("Ingress")))
-    });
+    let is_closed = list_selecting(validator, "NetworkPolicy").any(restricts_ingress);
     let declared =
         list_ports(validator.container()).find(|(name, _)| name.as_ref().is_some_and(|name| name.contains("p2p")));
     (validator.software == Software::CometBft && !is_closed).then(|| declared.map_or(PEER_PORT, |(_, port)| port))

@@ -5,6 +5,7 @@ use mainstay_core::client::{has_words, items, list_config_maps, slug, text};
 use serde_json::Value;
 
 use super::{Validator, command::list_words, script::split_commands};
+use crate::objects::list_mounts;
 
 const MNEMONIC_WORDS: [&str; 4] = ["mnemonic", "seedphrase", "seedwords", "recoveryphrase"];
 #[rustfmt::skip]
@@ -17,10 +18,7 @@ const REFERENCES: [&str; 9] = ["file", "path", "dir", "name", "type", "algo", "l
 /// The places of a container that have such a thing, by their names or by their form.
 pub(super) fn list_places<'a>(validator: &Validator<'a>, container: &'a Value) -> Vec<String> {
     let (mounted, with_variables) = list_config_maps(container, validator.pod());
-    let read = |map: &'a str| {
-        let object = validator.get("ConfigMap", map).unwrap_or(&Value::Null);
-        ["data", "binaryData"].into_iter().filter_map(|field| object[field].as_object()).flatten()
-    };
+    let read = |map: &'a str| validator.list_files(map);
     let own = items(&container["env"])
         .iter()
         .map(|variable| (text(&variable["name"]), &variable["value"], &variable["valueFrom"]));
@@ -39,9 +37,8 @@ pub(super) fn list_places<'a>(validator: &Validator<'a>, container: &'a Value) -
     let mut places: Vec<_> = variables.map(|(name, ..)| format!("the variable {name}")).collect();
     let secrets = items(&container["envFrom"]).iter().map(|source| text(&source["secretRef"]["name"]));
     places.extend(secrets.filter(|name| names_mnemonic(name)).map(|name| format!("Secret {name}")));
-    let mounts = items(&container["volumeMounts"])
-        .iter()
-        .filter(|mount| names_mnemonic(&format!("{mount}{}", validator.find_volume(mount))));
+    let mounts =
+        list_mounts(container).filter(|mount| names_mnemonic(&format!("{mount}{}", validator.find_volume(mount))));
     places.extend(mounts.map(|mount| format!("the volume {}", text(&mount["name"]))));
     let files = mounted
         .into_iter()

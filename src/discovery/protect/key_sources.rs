@@ -1,15 +1,15 @@
 //! Every way by which a key could reach a copy of the pod. What is not known to be empty or harmless is in the way.
 
-use std::collections::BTreeSet;
-
-use mainstay_core::client::{items, list_config_maps, text};
+use itertools::Itertools as _;
+use mainstay_core::client::{items, text};
 use mainstay_resources::RESYNC_ORDERS;
 use serde_json::Value;
 
 use super::{
     Choices, Conversion, Software, Statement, Validator, cometbft, command::list_words, key_material, key_steps,
-    script::may_start_a_node, validator::list_all_containers,
+    script::may_start_a_node,
 };
+use crate::objects::{has_mount, list_all_containers, list_mounts, list_used_config_maps, name_of};
 
 /// Fields by which a new claim gets data that exist.
 const CLONING_FIELDS: [&str; 4] = ["dataSource", "dataSourceRef", "volumeName", "selector"];
@@ -30,15 +30,13 @@ pub(super) fn list_obstacles(
     obstacles.extend(
         items(&validator.workload["spec"]["volumeClaimTemplates"])
             .iter()
-            .filter_map(|claim| check_claim(text(&claim["metadata"]["name"]), claim)),
+            .filter_map(|claim| check_claim(name_of(claim), claim)),
     );
     let key_secrets = conversion.map_or(&[][..], |conversion| &conversion.key_secrets);
     let mut refused = Vec::new();
     for container in list_all_containers(validator.pod()) {
         let is_cometbft = validator.software == Software::CometBft;
-        let is_init =
-            items(&validator.pod()["initContainers"]).contains(container) && container["restartPolicy"].is_null();
-        let is_edited = is_cometbft && (is_init || container == validator.container());
+        let is_edited = is_cometbft && (is_init(validator, container) || container == validator.container());
         let by_steps =
             key_steps::find_obstacle(validator, container, if is_cometbft { key_secrets } else { &[] }, is_edited);
         refused.extend(by_steps.as_ref().map(|_| &container["name"]));
@@ -72,17 +70,17 @@ pub(super) fn list_obstacles(
         obstacles
             .push("with hostNetwork or hostPID, a signer could reach the former validator: leave them out".into());
     }
-    let mut named = BTreeSet::new();
-    obstacles.retain(|why| named.insert(why.clone()));
-    obstacles
+    obstacles.into_iter().unique().collect()
+}
+
+/// Whether it runs only before the others, as a sidecar does not.
+fn is_init(validator: &Validator<'_>, container: &Value) -> bool {
+    items(&validator.pod()["initContainers"]).contains(container) && container["restartPolicy"].is_null()
 }
 
 /// Notes about the other workloads that have a Secret with the key.
 pub(super) fn list_other_users(validator: &Validator<'_>, key_secrets: &[String]) -> Vec<String> {
-    let workloads = ["StatefulSet", "Deployment"].into_iter().flat_map(|kind| validator.list(kind));
-    let others = workloads
-        .map(|workload| validator.with_workload(workload))
-        .filter(|other| other.name != validator.name && !other.labels().contains_key(super::member::SIGNER));
+    let others = validator.list_workloads().filter(|other| other.name != validator.name && !other.is_member());
     let notes = others.filter_map(|other| {
         let mut secrets = list_all_containers(other.pod()).flat_map(|container| list_secrets(&other, container));
         let secret = secrets.find(|secret| key_secrets.iter().any(|known| known == secret))?;
@@ -140,8 +138,7 @@ fn check_claim(name: &str, claim: &Value) -> Option<String> {
 }
 
 fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Option<String> {
-    let (name, (mounted, with_variables)) =
-        (text(&container["name"]), list_config_maps(container, validator.pod()));
+    let name = text(&container["name"]);
     let hook = list_words(&container["lifecycle"]["postStart"]["exec"]);
     // An inline script begins with a command of its own.
     let inline = [list_words(container), hook]
@@ -156,7 +153,8 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             || (content.contains("kdf") && content.contains("cipher"))
     };
     // Mainstay makes that of the orders with the first one.
-    let maps: Vec<_> = mounted.into_iter().chain(with_variables).filter(|map| *map != RESYNC_ORDERS).collect();
+    let maps: Vec<_> =
+        list_used_config_maps(container, validator.pod()).filter(|map| *map != RESYNC_ORDERS).collect();
     let missing: Vec<_> = maps.iter().copied().filter(|map| validator.get("ConfigMap", map).is_none()).collect();
     if !missing.is_empty() {
         return Some(format!(
@@ -164,14 +162,9 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
             missing.join(" and ")
         ));
     }
-    for (map, object) in maps.into_iter().filter_map(|map| Some((map, validator.get("ConfigMap", map)?))) {
-        for (file, content) in
-            ["data", "binaryData"].into_iter().filter_map(|field| object[field].as_object()).flatten()
-        {
-            if file == cometbft::KEY_FILE || has_key(text(content)) {
-                return Some(format!("ConfigMap {map} has a private key: move that to a Secret"));
-            }
-        }
+    let is_key = |(file, content): (&String, &Value)| file == cometbft::KEY_FILE || has_key(text(content));
+    if let Some(map) = maps.into_iter().find(|map| validator.list_files(map).any(is_key)) {
+        return Some(format!("ConfigMap {map} has a private key: move that to a Secret"));
     }
     if has_key(&container.to_string()) {
         return Some(format!(
@@ -179,16 +172,12 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
         ));
     }
     let node = validator.container();
-    let shares_files = container["image"] == node["image"]
-        || items(&container["volumeMounts"])
-            .iter()
-            .any(|mount| items(&node["volumeMounts"]).iter().any(|own| own["name"] == mount["name"]));
+    let shares_files =
+        container["image"] == node["image"] || list_mounts(container).any(|mount| has_mount(node, &mount["name"]));
     let starts_a_node = shares_files && scripts.into_iter().any(may_start_a_node);
     // The Secrets of an init container are judged by themselves.
     let setup = validator.read_setup(container);
-    let is_init =
-        items(&validator.pod()["initContainers"]).contains(container) && container["restartPolicy"].is_null();
-    let signs = if is_init {
+    let signs = if is_init(validator, container) {
         setup.settings.find_signing().is_some() && !setup.settings.has_remote_signer()
     } else {
         setup.find_signing().is_some()
@@ -199,13 +188,12 @@ fn check_container<'a>(validator: &Validator<'a>, container: &'a Value) -> Optio
 }
 
 pub(super) fn list_secrets<'a>(validator: &Validator<'a>, container: &'a Value) -> impl Iterator<Item = &'a str> {
-    let mounted =
-        items(&container["volumeMounts"]).iter().map(|mount| validator.find_volume(mount)).flat_map(|volume| {
-            items(&volume["projected"]["sources"])
-                .iter()
-                .map(|source| &source["secret"]["name"])
-                .chain([&volume["secret"]["secretName"]])
-        });
+    let mounted = list_mounts(container).map(|mount| validator.find_volume(mount)).flat_map(|volume| {
+        items(&volume["projected"]["sources"])
+            .iter()
+            .map(|source| &source["secret"]["name"])
+            .chain([&volume["secret"]["secretName"]])
+    });
     let single = items(&container["env"]).iter().map(|variable| &variable["valueFrom"]["secretKeyRef"]["name"]);
     let whole = items(&container["envFrom"]).iter().map(|source| &source["secretRef"]["name"]);
     mounted.chain(single).chain(whole).filter_map(Value::as_str)

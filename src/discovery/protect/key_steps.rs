@@ -3,6 +3,7 @@
 
 use std::ops::Range;
 
+use itertools::Itertools as _;
 use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
@@ -12,8 +13,8 @@ use super::{
     command::{find_inline_script, list_words},
     retain,
     script::split_commands,
-    validator::list_all_containers,
 };
+use crate::objects::{list_all_containers, list_mounts};
 
 const KEYWORDS: [&str; 9] = ["if", "elif", "then", "else", "do", "while", "until", "!", "{"];
 
@@ -61,7 +62,7 @@ fn uses_variable(word: &str, name: &str) -> bool {
 impl<'a> Access<'a> {
     fn of(validator: &Validator<'_>, container: &'a Value, secrets: &[String]) -> Self {
         let is_secret = |name: &Value| secrets.iter().any(|secret| name == secret);
-        let paths = items(&container["volumeMounts"]).iter().filter_map(|mount| {
+        let paths = list_mounts(container).filter_map(|mount| {
             let secret =
                 Some(&validator.find_volume(mount)["secret"]).filter(|of| is_secret(&of["secretName"]))?;
             let (path, files) = (text(&mount["mountPath"]).trim_end_matches('/'), items(&secret["items"]));
@@ -217,13 +218,11 @@ pub(super) fn leave_out(validator: &Validator<'_>, pod: &mut Value, secrets: &[S
 /// Such as `lines 3, 7`. Their text may have a secret.
 fn list_lines(script: &str, steps: &[Step<'_>], least: Verdict) -> String {
     let chosen = steps.iter().filter(|step| step.verdict == least || step.verdict == Verdict::Unknown);
-    let mut lines: Vec<_> =
-        chosen.map(|step| (script[..step.place.start].matches('\n').count() + 1).to_string()).collect();
-    lines.dedup();
-    match lines.len() {
-        0 => String::new(),
-        1 => format!("line {}", lines[0]),
-        _ => format!("lines {}", lines.join(", ")),
+    let lines = chosen.map(|step| script[..step.place.start].matches('\n').count() + 1).dedup().collect_vec();
+    match lines[..] {
+        [] => String::new(),
+        [line] => format!("line {line}"),
+        _ => format!("lines {}", lines.iter().join(", ")),
     }
 }
 

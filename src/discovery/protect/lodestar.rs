@@ -1,10 +1,12 @@
 //! Lodestar's validator client as a member (1.5.1, `cmds/validator`). It starts without keys, in a folder that no other
 //! container writes to.
 
+use itertools::Itertools as _;
 use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
 use super::{Conversion, Validator, append, command::CommandLine, history, retain};
+use crate::objects::{PROBES, has_mount};
 
 /// The beginnings of flags that give it keys in other ways, or may.
 const OTHER_KEY_FLAGS: [&str; 4] = ["interopindexes", "frommnemonic", "remotekeysdir", "rcconfig"];
@@ -27,7 +29,7 @@ const KEYMANAGER_PORT: &str = "5062";
 
 pub(super) fn read_command(validator: &Validator<'_>) -> Result<CommandLine, String> {
     let container = validator.container();
-    if validator.read_setup(container).settings.find_enabled(&["distributed"]).is_some() {
+    if validator.read_settings().find_enabled(&["distributed"]).is_some() {
         return Err("with --distributed it has shares of keys, and failover has not been checked with those: its cluster signs without it, so keep it under a Validator policy".into());
     }
     let line = CommandLine::read(validator, &["validator"])?;
@@ -59,8 +61,7 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
     let former_line = line.clone();
     let pairs =
         KEY_FLAGS.map(|pair| pair.map(|flags| flags.iter().flat_map(|flag| line.take(flag)).collect::<Vec<_>>()));
-    let (mut signer_arguments, mut signer_mounts, mut volumes) =
-        (Vec::new(), Vec::<Value>::new(), Vec::<Value>::new());
+    let (mut signer_arguments, mut signer_mounts) = (Vec::new(), Vec::<Value>::new());
     for [keystores, passwords] in &pairs {
         for (flag, path) in keystores
             .iter()
@@ -71,13 +72,12 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
                 .filter(|mount| validator.find_volume(mount)["secret"].is_object());
             let (mount, path) = found.zip(path).ok_or_else(|| explain_key_place(validator, path))?;
             signer_arguments.push(format!("--{flag}={path}"));
-            for (list, item) in [(&mut signer_mounts, mount), (&mut volumes, validator.find_volume(mount))] {
-                if !list.contains(item) {
-                    list.push(item.clone());
-                }
-            }
+            signer_mounts.push(mount.clone());
         }
     }
+    signer_mounts = signer_mounts.into_iter().unique().collect();
+    let mut volumes =
+        signer_mounts.iter().map(|mount| validator.find_volume(mount)).unique().cloned().collect_vec();
     if volumes.is_empty() {
         return Err("no flag names its key stores, so they are in its data folder or come through its Keymanager API: mount them from a Secret, and name them with --importKeystores and --importKeystoresPassword".into());
     }
@@ -158,23 +158,22 @@ pub(super) fn convert(validator: &Validator<'_>) -> Result<Conversion, String> {
 fn explain_key_place(validator: &Validator<'_>, path: Option<&String>) -> String {
     let volume = path.and_then(|path| validator.find_mount(path)).map(|mount| &mount["name"]);
     let writers = items(&validator.pod()["initContainers"]).iter().filter(|init| {
-        items(&init["volumeMounts"]).iter().any(|mount| Some(&mount["name"]) == volume)
+        volume.is_some_and(|volume| has_mount(init, volume))
             && super::key_sources::list_secrets(validator, init).next().is_some()
     });
-    let removals: Vec<_> = writers
+    let removals = writers
         .map(|init| {
             format!(", and remove container {} and every variable with a key or a password", text(&init["name"]))
         })
-        .collect();
+        .join("");
     format!(
-        "its key stores or their passwords are not mounted from a Secret: mount them so, name them with --importKeystores and --importKeystoresPassword instead of --keystoresDir and --secretsDir{}",
-        removals.concat()
+        "its key stores or their passwords are not mounted from a Secret: mount them so, name them with --importKeystores and --importKeystoresPassword instead of --keystoresDir and --secretsDir{removals}"
     )
 }
 
 /// The key manager now listens only on loopback.
 fn redirect_probes(node: &mut Value, port: u16) {
-    for probe in ["livenessProbe", "readinessProbe", "startupProbe"] {
+    for probe in PROBES {
         if let Some(probe) =
             node.get_mut(probe).filter(|probe| probe["tcpSocket"].is_object() || probe["httpGet"].is_object())
         {

@@ -3,10 +3,8 @@
 use mainstay_core::client::{items, text};
 use serde_json::{Value, json};
 
-use super::{
-    Conversion, Software, Validator, append, group::Group, repairs::Repairs, retain, tmkms::Tmkms,
-    validator::list_all_containers,
-};
+use super::{Conversion, Software, Validator, append, group::Group, repairs::Repairs, retain, tmkms::Tmkms};
+use crate::objects::{list_all_containers, list_mounts, name_of};
 
 /// The label of members, and the finalizer of those whose end has to be proven.
 pub(super) const SIGNER: &str = "mainstay.dev/signer";
@@ -62,7 +60,7 @@ pub(super) fn describe(
     } else {
         "After a change: delete the standby's pod, fail over, then delete the other. Never restore mainstay-state from a snapshot."
     };
-    Ok([("", account), (about, validator.describe("apps/v1", "StatefulSet", &name, json!({"spec": spec})))])
+    Ok([("", account), (about, validator.describe("StatefulSet", &name, json!({"spec": spec})))])
 }
 
 /// Members lack some labels of the validator, from which variables may get their values.
@@ -156,7 +154,7 @@ pub(super) fn give_account(validator: &Validator<'_>, pod: &mut Value, name: &st
         {"downwardAPI": {"items": [{"path": "namespace", "fieldRef": {"fieldPath": "metadata.namespace"}}]}},
     ]);
     append(&mut pod["volumes"], [json!({"name": "mainstay-token", "projected": {"sources": sources}})]);
-    validator.describe("v1", "ServiceAccount", name, account)
+    validator.describe("ServiceAccount", name, account)
 }
 
 fn spread(pod: &mut Value, members: &Value) -> Result<(), String> {
@@ -185,7 +183,7 @@ fn list_claims(validator: &Validator<'_>, pod: &Value, further: &[&str]) -> Resu
     let mut former: Vec<_> = templates
         .map(|claim| {
             // It may have grown since.
-            let name = text(&claim["metadata"]["name"]);
+            let name = name_of(claim);
             (
                 name,
                 validator.get("PersistentVolumeClaim", &format!("{name}-{}-0", validator.name)).unwrap_or(claim),
@@ -218,10 +216,7 @@ fn list_claims(validator: &Validator<'_>, pod: &Value, further: &[&str]) -> Resu
 }
 
 pub(super) fn remove_unused_volumes(pod: &mut Value) {
-    let used: Vec<_> = list_all_containers(pod)
-        .flat_map(|container| items(&container["volumeMounts"]))
-        .map(|mount| mount["name"].clone())
-        .collect();
+    let used: Vec<_> = list_all_containers(pod).flat_map(list_mounts).map(|mount| mount["name"].clone()).collect();
     retain(pod, "volumes", |volume| used.contains(&volume["name"]));
 }
 

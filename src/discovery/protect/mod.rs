@@ -211,8 +211,7 @@ fn describe_group(
 
 impl Protection {
     pub fn format_yaml(&self) -> String {
-        let documents = self.objects.iter().map(|(about, object)| crate::yaml::format_document(about, object));
-        documents.collect::<Vec<_>>().join("---\n")
+        crate::yaml::format_documents(&self.objects)
     }
 }
 

@@ -8,13 +8,14 @@ use super::{
     Choices, Statement, Validator,
     command::{CommandLine, list_words},
 };
+use crate::objects::has_mount;
 
 const FILE: [&str; 2] = ["proposersettingsfile", "proposer-settings-file"];
 const FOLDER: [&str; 2] = ["proposerdir", "proposer-dir"];
 const RECIPIENT: [&str; 2] = ["suggestedfeerecipient", "suggested-fee-recipient"];
 
 pub(super) fn find_obstacle(validator: &Validator<'_>, choices: &Choices) -> Option<String> {
-    let settings = validator.read_setup(validator.container()).settings;
+    let settings = validator.read_settings();
     // With this file, Lodestar neither reads nor stores other settings.
     if has_flag(validator, &FILE) {
         let why = explain_loss(validator, &settings, &FILE)?;
@@ -76,8 +77,7 @@ fn explain_loss<'a>(validator: &Validator<'a>, settings: &Settings, flag: &[&str
     let writes_it = |container: &'a Value| {
         let script = list_words(container).join(" ");
         let mut scripts = validator.read_called_files(container, &script).into_iter().chain([script.as_str()]);
-        items(&container["volumeMounts"]).iter().any(|own| own["name"] == mount["name"])
-            && scripts.any(|script| script.contains(name))
+        has_mount(container, &mount["name"]) && scripts.any(|script| script.contains(name))
     };
     (validator.is_claim(mount) && !items(&validator.pod()["initContainers"]).iter().any(writes_it))
         .then(|| format!("it is on claim {}, which members get empty", text(&mount["name"])))

@@ -6,6 +6,7 @@ use mainstay_core::client::{has_words, slug, text};
 use super::{
     Choices, Keys, Statement, Validator, cometbft::SUBCOMMANDS, command::CommandLine, group::find_network,
 };
+use crate::objects::read_image_tag;
 
 /// These have the same requests, sign-bytes and flags (0.34.35, 0.37.15, 0.38.17, 0.39.4 and 0.40.0, `proto/tendermint`).
 const VERSIONS: [&str; 5] = ["0.34", "0.37", "0.38", "0.39", "0.40"];
@@ -99,9 +100,7 @@ pub(super) fn find_obstacle(validator: &Validator<'_>, keys: &Keys, choices: &Ch
         }
     }
     // Only CometBFT's own image has its version as the tag.
-    let tag = text(&validator.container()["image"]).split('@').next().and_then(|name| name.rsplit_once(':'));
-    let tag = tag
-        .map(|(_, tag)| tag)
+    let tag = read_image_tag(validator.container())
         .filter(|tag| ["cometbft", "tendermint"].contains(&image.as_str()) && read_minor_version(tag).is_some());
     let version = keys.version.as_deref().or(tag);
     let flag = line.iter().flat_map(CommandLine::list_flags).find(|(flag, _)| FLAGS_OF_FORKS.contains(flag));

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use itertools::Itertools as _;
 use mainstay_core::{
     client::{has_words, slug},
     encoding::{base64, to_hex},
@@ -54,11 +55,11 @@ impl Keys {
 
     pub(super) fn write_note(&self) -> String {
         let count = if self.public.len() == 1 { "1 key".into() } else { format!("{} keys", self.public.len()) };
-        let lines: Vec<_> = self.commented_lines.iter().map(ToString::to_string).collect();
+        let lines = self.commented_lines.iter().join(", ");
         let comments = if lines.is_empty() {
             String::new()
         } else {
-            format!("; a key in a comment was left out, in line {}", lines.join(", "))
+            format!("; a key in a comment was left out, in line {lines}")
         };
         format!("the group has {count}, and any other key of the validator stops signing with it{comments}")
     }

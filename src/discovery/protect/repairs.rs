@@ -6,10 +6,8 @@ use mainstay_core::client::{find_client, items, text};
 use mainstay_resources::{PREPARE_CONTAINER, RESET, RESYNC_ORDERS};
 use serde_json::{Value, json};
 
-use super::{
-    Choices, Conversion, Software, Validator, append, member::describe_own_container,
-    validator::list_all_containers,
-};
+use super::{Choices, Conversion, Software, Validator, append, member::describe_own_container};
+use crate::objects::{list_all_containers, list_mounts};
 
 /// In one `resync`.
 const MOST_SOURCES: usize = 4;
@@ -33,7 +31,7 @@ impl Repairs {
         let mut repairs = Self { rolls_out: choices.sites.is_none(), upgrades: true, ..Self::default() };
         let node = &conversion.pod["containers"][validator.node];
         let has_own = list_all_containers(&conversion.pod).any(|container| container["name"] == PREPARE_CONTAINER);
-        let archive = validator.read_setup(validator.container()).settings.find_archive();
+        let archive = validator.read_settings().find_archive();
         let about_data = match (find_data(validator, node), archive) {
             _ if has_own => format!("the members keep your {PREPARE_CONTAINER}, and are resynced only as the former policy says"),
             (_, Some(setting)) => format!("damaged data are only paged, because by {setting} it is an archive: see docs/repairs.md#in-place"),
@@ -91,7 +89,7 @@ impl Repairs {
 /// The node's mount of the claim with its folder `data`, and the path of that folder.
 fn find_data<'a>(validator: &Validator<'_>, node: &'a Value) -> Option<(&'a Value, String)> {
     let names: Vec<_> = find_client("cometbft")?.home_settings.iter().map(String::as_str).collect();
-    let settings = validator.read_setup(validator.container()).settings;
+    let settings = validator.read_settings();
     // The variable `HOME` is that of the user.
     let home = settings.find_all(&names).find(|home| {
         (home.name != "home" || home.is_flag()) && home.value.starts_with('/') && !home.value.contains('$')
@@ -100,10 +98,7 @@ fn find_data<'a>(validator: &Validator<'_>, node: &'a Value) -> Option<(&'a Valu
         return None;
     }
     let data = format!("{}/data", home.value.trim_end_matches('/'));
-    let mounts = items(&node["volumeMounts"])
-        .iter()
-        .filter(|mount| Path::new(&data).starts_with(text(&mount["mountPath"])));
-    let mount = mounts.max_by_key(|mount| text(&mount["mountPath"]).len())?;
+    let mount = Validator::find_mount_in(node, &data)?;
     validator.is_claim(mount).then_some((mount, data))
 }
 
@@ -119,7 +114,7 @@ fn describe_init_container(
         let is_setting = validator.find_volume(mount)["configMap"].is_object();
         *mount == claim || (is_setting && Path::new(text(&mount["mountPath"])).starts_with(root))
     };
-    let mounts = items(&node["volumeMounts"]).iter().filter(is_needed).cloned();
+    let mounts = list_mounts(node).filter(is_needed).cloned();
     let orders = json!({"name": RESYNC_ORDERS, "mountPath": "/etc/mainstay-resync", "readOnly": true});
     let arguments = ["prepare".into(), format!("--home={root}"), format!("--reset={data}")];
     let mut container =

@@ -1,5 +1,6 @@
 //! A group with one member at each of several sites. Each cluster, and the arbiter, gets its own part of the objects.
 
+use itertools::Itertools as _;
 use mainstay_core::client::text;
 use serde_json::{Value, json};
 
@@ -19,8 +20,7 @@ pub struct Sites {
 impl Sites {
     pub(super) fn find_obstacle(&self, software: Software) -> Option<String> {
         let Self { names, part } = self;
-        let is_ambiguous =
-            names.iter().enumerate().any(|(index, name)| name == ARBITER || names[..index].contains(name));
+        let is_ambiguous = !names.iter().map(String::as_str).chain([ARBITER]).all_unique();
         Some(if software != Software::CometBft {
             "only CometBFT fails over across sites: Ethereum keys need a proof from the lost site that their client has stopped. Use Obol, SSV or Dirk, or one cluster over three zones".into()
         } else if is_ambiguous || !(2..=8).contains(&names.len()) {
@@ -56,12 +56,12 @@ impl Sites {
             _ => !is_arbiter,
         });
         if is_arbiter {
-            objects.insert(0, ("", json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": group.validator.namespace}})));
+            objects.insert(0, ("", group.validator.describe("Namespace", group.validator.namespace, json!({}))));
             for account in group.members.iter().map(|member| group.name_set(member)) {
                 let token = json!({"type": "kubernetes.io/service-account-token", "metadata": {"annotations": {"kubernetes.io/service-account.name": account}}});
                 objects.push((
                     "Kubernetes fills in the token. Deleting this Secret revokes it.",
-                    group.validator.describe("v1", "Secret", &account, token),
+                    group.validator.describe("Secret", &account, token),
                 ));
             }
         }

@@ -1,5 +1,6 @@
 //! The tmkms of a validator, as a sidecar of each member. It dials only a socket of Mainstay's signer, which no node can reach.
 
+use itertools::Itertools as _;
 use mainstay_core::client::{items, list_containers as list_running, text};
 use serde_json::{Value, json};
 
@@ -10,9 +11,12 @@ use super::{
     group::find_policy,
     key_sources::{find_injection, list_secrets},
     retain,
-    validator::{has_shape_of_a_pod, list_all_containers},
+    validator::has_shape_of_a_pod,
 };
-use crate::pairs::list_hosts;
+use crate::{
+    objects::{has_mount, list_all_containers, list_mounts},
+    pairs::list_hosts,
+};
 
 mod config;
 
@@ -29,10 +33,6 @@ pub(super) struct Tmkms<'a> {
     config: Config<'a>,
 }
 
-fn mounts(container: &Value, volume: &Value) -> bool {
-    items(&container["volumeMounts"]).iter().any(|mount| mount["name"] == *volume)
-}
-
 /// Teams build their own images, such as `tmkms-softsign`.
 pub(super) fn runs_tmkms<'a>(owner: &Validator<'a>, container: &'a Value) -> bool {
     text(&container["image"]).rsplit('/').next().is_some_and(|name| name.starts_with("tmkms"))
@@ -42,12 +42,10 @@ pub(super) fn runs_tmkms<'a>(owner: &Validator<'a>, container: &'a Value) -> boo
 impl<'a> Tmkms<'a> {
     /// `has_remote_signer`: whether the settings of the node show one. A file on its volume may have it too.
     pub fn find(validator: &Validator<'a>, has_remote_signer: bool) -> Result<Option<Self>, String> {
-        let workloads = ["StatefulSet", "Deployment"].into_iter().flat_map(|kind| validator.list(kind));
-        let all = workloads.filter_map(|workload| {
-            let owner = Some(validator.with_workload(workload)).filter(|owner| has_shape_of_a_pod(owner.pod()))?;
+        let workloads = validator.list_workloads().filter(|owner| has_shape_of_a_pod(owner.pod()));
+        let all = workloads.filter_map(|owner| {
             let container = list_running(owner.pod()).find(|container| runs_tmkms(&owner, container))?;
-            let is_member = owner.labels().contains_key(super::member::SIGNER);
-            (!is_member).then(|| (Config::read(&owner, container), owner, container))
+            (!owner.is_member()).then(|| (Config::read(&owner, container), owner, container))
         });
         let mut all: Vec<_> = all.collect();
         let is_sidecar = |owner: &Validator<'_>| std::ptr::eq(owner.workload, validator.workload);
@@ -74,15 +72,14 @@ impl<'a> Tmkms<'a> {
         }
         let Some((config, owner, container)) = all.pop() else { return Ok(None) };
         let is_of_others =
-            |volume: &Value| list_running(owner.pod()).any(|other| other != container && mounts(other, volume));
+            |volume: &Value| list_running(owner.pod()).any(|other| other != container && has_mount(other, volume));
         let is_helper = |init: &&Value| {
             let is_its_own = |mount: &Value| {
-                mounts(container, &mount["name"])
+                has_mount(container, &mount["name"])
                     && !is_of_others(&mount["name"])
                     && owner.find_volume(mount)["configMap"].is_null()
             };
-            init["restartPolicy"].is_null()
-                && (runs_tmkms(&owner, init) || items(&init["volumeMounts"]).iter().any(is_its_own))
+            init["restartPolicy"].is_null() && (runs_tmkms(&owner, init) || list_mounts(init).any(is_its_own))
         };
         let helpers = items(&owner.pod()["initContainers"]).iter().filter(is_helper).collect();
         let config = config.map_err(|why| format!("the tmkms of {}: {why}", owner.name))?;
@@ -144,14 +141,13 @@ impl<'a> Tmkms<'a> {
         let (owner, mut obstacles) = (&self.owner, self.config.list_obstacles());
         obstacles.extend(find_injection(owner).filter(|_| !self.is_sidecar_of(validator)));
         let has_secret = self.list_secrets().next().is_some()
-            || items(&self.container["volumeMounts"])
-                .iter()
-                .any(|mount| owner.find_volume(mount)["csi"].is_object());
+            || list_mounts(self.container).any(|mount| owner.find_volume(mount)["csi"].is_object());
         for path in self.config.list_provider_files() {
             let mount = Validator::find_mount_in(self.container, path);
             let is_written = has_secret
                 && (list_words(self.container).concat().contains(path)
-                    || mount.is_none_or(|mount| self.helpers.iter().any(|helper| mounts(helper, &mount["name"]))));
+                    || mount
+                        .is_none_or(|mount| self.helpers.iter().any(|helper| has_mount(helper, &mount["name"]))));
             if mount.is_some_and(|mount| owner.find_volume(mount)["configMap"].is_object()) {
                 obstacles.push(format!("its key or password {path} is in a ConfigMap: move that to a Secret"));
             } else if !is_written && !mount.is_some_and(|mount| self.is_same_everywhere(mount)) {
@@ -163,10 +159,10 @@ impl<'a> Tmkms<'a> {
             obstacles.push("it dials a connector in its own pod, which a member would lack: give the connector a Service, or add it to the validator's pod".into());
         }
         let prepares_the_node = |helper: &&&Value| {
-            let shared = items(&helper["volumeMounts"]).iter().filter(|mount| !self.is_same_everywhere(mount));
+            let mut shared = list_mounts(helper).filter(|mount| !self.is_same_everywhere(mount));
             self.is_sidecar_of(validator)
                 && helper["image"] != self.container["image"]
-                && shared.into_iter().any(|mount| mounts(validator.container(), &mount["name"]))
+                && shared.any(|mount| has_mount(validator.container(), &mount["name"]))
         };
         obstacles.extend(self.helpers.iter().filter(prepares_the_node).map(|helper| {
             format!("container {} has its files and those of the node: split it in two", text(&helper["name"]))
@@ -186,7 +182,7 @@ impl<'a> Tmkms<'a> {
         super::member::remove_unused_volumes(pod);
         let pod = pod.clone();
         retain(&mut workload["spec"], "volumeClaimTemplates", |claim| {
-            list_all_containers(&pod).any(|container| mounts(container, &claim["metadata"]["name"]))
+            list_all_containers(&pod).any(|container| has_mount(container, &claim["metadata"]["name"]))
         });
     }
 
@@ -251,8 +247,7 @@ impl<'a> Tmkms<'a> {
     }
 
     pub fn describe_config_map(&self, validator: &Validator<'_>) -> (&'static str, Value) {
-        let map =
-            validator.describe("v1", "ConfigMap", &name_config_map(validator), self.config.write_for_members());
+        let map = validator.describe("ConfigMap", &name_config_map(validator), self.config.write_for_members());
         ("A tmkms that also dials a node is a second user of the key.", map)
     }
 
@@ -283,13 +278,11 @@ impl<'a> Tmkms<'a> {
             ));
             let others =
                 list_all_containers(owner.pod()).filter(|other| self.list_containers().all(|own| own != *other));
-            let lost: Vec<_> = others.map(|other| format!("container {}", text(&other["name"]))).collect();
             let settings = ["nodeSelector", "affinity", "tolerations", "serviceAccountName", "hostAliases"];
             let settings = settings.into_iter().filter(|field| !owner.pod()[field].is_null()).map(String::from);
-            let lost: Vec<_> = lost.into_iter().chain(settings).collect();
-            notes.extend(
-                (!lost.is_empty()).then(|| format!("members lack these of {}: {}", owner.name, lost.join(", "))),
-            );
+            let lost =
+                others.map(|other| format!("container {}", text(&other["name"]))).chain(settings).join(", ");
+            notes.extend((!lost.is_empty()).then(|| format!("members lack these of {}: {lost}", owner.name)));
         }
         notes
     }

@@ -1,7 +1,7 @@
 //! The workload of a validator among the objects of its namespace.
 
 use mainstay_core::{
-    client::{ContainerSetup, items, text},
+    client::{ContainerSetup, Settings, items, text},
     encoding::{base64, to_lower_hex},
 };
 use mainstay_telemetry::cometbft::{SLASHING_QUERY, read_allowed_misses};
@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 use super::{command::list_words, script::split_commands};
 use crate::{
     Pod, Ports, Question,
+    objects::{describe_object, list_all_containers, list_mounts, name_of},
     selector::{Labels, read_labels, selects},
 };
 
@@ -55,7 +56,7 @@ impl<'a> Validator<'a> {
         if !has_shape_of_a_pod(validator.pod()) {
             return Err(format!("{name} has no valid pod template: try `kubectl apply --dry-run=server`"));
         }
-        if validator.labels().contains_key(super::member::SIGNER) {
+        if validator.is_member() {
             return Err(format!("{name} is a member of a failover group already"));
         }
         if !matches!(validator.workload["spec"]["replicas"].to_string().as_str(), "null" | "0" | "1") {
@@ -84,7 +85,17 @@ impl<'a> Validator<'a> {
     {
         let containers = items(&workload["spec"]["template"]["spec"]["containers"]);
         let node = containers.iter().position(|container| container["name"] == self.container()["name"]);
-        Validator { workload, name: text(&workload["metadata"]["name"]), node: node.unwrap_or_default(), ..*self }
+        Validator { workload, name: name_of(workload), node: node.unwrap_or_default(), ..*self }
+    }
+
+    /// Those of its namespace, its own too.
+    pub(super) fn list_workloads(&self) -> impl Iterator<Item = Self> {
+        let all = ["StatefulSet", "Deployment"].into_iter().flat_map(|kind| self.list(kind));
+        all.map(|workload| self.with_workload(workload))
+    }
+
+    pub(super) fn is_member(&self) -> bool {
+        self.labels().contains_key(super::member::SIGNER)
     }
 
     /// Whether a host, as its namespace resolves it, leads to its pod.
@@ -111,7 +122,7 @@ impl<'a> Validator<'a> {
         let pod = self.list_pods().find(|pod| pod["status"]["phase"] == "Running").ok_or("no pod of it runs")?;
         let pod = Pod {
             namespace: self.namespace.into(),
-            name: text(&pod["metadata"]["name"]).into(),
+            name: name_of(pod).into(),
             ip: pod["status"]["podIP"].as_str().map(Into::into),
             ports: Vec::new(),
         };
@@ -164,6 +175,17 @@ impl<'a> Validator<'a> {
         ContainerSetup::read(container, self.pod(), &|name| Some(&self.get("ConfigMap", name)?["data"]))
     }
 
+    /// Those of the node.
+    pub(super) fn read_settings(&self) -> Settings {
+        self.read_setup(self.container()).settings
+    }
+
+    /// The files of a `ConfigMap`, by name; none if it was not found.
+    pub(super) fn list_files(&self, config_map: &str) -> impl Iterator<Item = (&'a String, &'a Value)> + use<'a> {
+        let object = self.get("ConfigMap", config_map).unwrap_or(&Value::Null);
+        ["data", "binaryData"].into_iter().filter_map(move |field| object[field].as_object()).flatten()
+    }
+
     /// The files of a container's `ConfigMap`s that a script names, and those that these name. Settings are no scripts.
     pub(super) fn read_called_files(&self, container: &Value, script: &str) -> Vec<&'a str> {
         self.list_called_files(container, script).into_iter().map(|(_, content)| content).collect()
@@ -177,8 +199,7 @@ impl<'a> Validator<'a> {
             .filter(|(name, _)| !matches!(name.rsplit('.').next(), Some("toml" | "json" | "yaml" | "yml")))
             .collect();
         // A file may be mounted under another name.
-        let mounts =
-            items(&container["volumeMounts"]).iter().filter(|mount| script.contains(text(&mount["mountPath"])));
+        let mounts = list_mounts(container).filter(|mount| script.contains(text(&mount["mountPath"])));
         let renamed: Vec<_> = mounts
             .flat_map(|mount| {
                 items(&self.find_volume(mount)["configMap"]["items"])
@@ -244,8 +265,7 @@ impl<'a> Validator<'a> {
     }
 
     pub(super) fn find_mount_in<'c>(container: &'c Value, path: &str) -> Option<&'c Value> {
-        let mounts = items(&container["volumeMounts"]).iter();
-        mounts
+        list_mounts(container)
             .filter(|mount| std::path::Path::new(path).starts_with(text(&mount["mountPath"])))
             .max_by_key(|mount| text(&mount["mountPath"]).len())
     }
@@ -268,18 +288,9 @@ impl<'a> Validator<'a> {
     }
 
     /// An object of its namespace, with these further fields.
-    pub(super) fn describe(&self, version: &str, kind: &str, name: &str, mut fields: Value) -> Value {
-        (fields["apiVersion"], fields["kind"]) = (json!(version), json!(kind));
-        fields["metadata"]["name"] = json!(name);
-        if !kind.starts_with("Cluster") && kind != "SigningIdentity" {
-            fields["metadata"]["namespace"] = json!(self.namespace);
-        }
-        fields
+    pub(super) fn describe(&self, kind: &str, name: &str, fields: Value) -> Value {
+        describe_object(kind, self.namespace, name, fields)
     }
-}
-
-pub(super) fn list_all_containers(pod: &Value) -> impl Iterator<Item = &Value> {
-    items(&pod["initContainers"]).iter().chain(items(&pod["containers"]))
 }
 
 /// As far as it is changed. A file may have anything.

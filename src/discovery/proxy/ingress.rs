@@ -4,17 +4,14 @@ use mainstay_resources::PROXY_OF;
 use serde_json::{Value, json};
 
 use super::{FIRST_PORT, Port};
-use crate::{Inventory, Workload, examine::Component, items};
+use crate::{Inventory, Workload, examine::Component, items, objects::restricts_ingress};
 
 /// The policies that restrict the ingress of a workload's pods.
 pub(crate) fn list_closing<'a>(
     inventory: &'a Inventory,
     workload: &Workload,
 ) -> impl Iterator<Item = &'a Value> + use<'a> {
-    inventory.list_selecting("NetworkPolicy", workload).filter(|policy| {
-        let kinds = items(&policy["spec"]["policyTypes"]);
-        kinds.is_empty() || kinds.iter().any(|kind| kind == "Ingress")
-    })
+    inventory.list_selecting("NetworkPolicy", workload).filter(|policy| restricts_ingress(policy))
 }
 
 /// The rules for the ingress of the proxy; `None` if its nodes are open to all.

@@ -7,10 +7,13 @@ use mainstay_core::{
     client::{Software, slug},
     policy::{is_api_name, is_metrics_name, is_private_port},
 };
-use mainstay_resources::{IN_ROTATION, PROXY_OF, policy::PortName};
+use mainstay_resources::{IN_ROTATION, PROXY_OF};
 use serde_json::{Value, json};
 
-use super::{Inventory, Workload, examine::Component, labels::advise_label, yaml::format_document};
+use super::{
+    Inventory, Workload, examine::Component, labels::advise_label, objects::describe_object, subjects::Subject,
+    yaml::format_documents,
+};
 
 pub(crate) mod ingress;
 
@@ -54,11 +57,7 @@ struct Port {
 
 /// That of the policy's source comes first.
 fn list_ports(component: &Component<'_>) -> Vec<Port> {
-    let source = component.endpoint.as_ref().filter(|endpoint| !endpoint.is_metrics);
-    let first = source.and_then(|endpoint| match &endpoint.port.value {
-        PortName::Number(number) => Some(*number),
-        name @ PortName::Name(_) => Some(component.container.ports.iter().find(|port| name.means(port))?.1),
-    });
+    let first = component.find_api_port().map(|(_, number)| number);
     let mut ports = Vec::from_iter(first.map(|number| Port { name: "rpc".into(), number, is_http: true }));
     for (name, number) in &component.container.ports {
         let (name, number) = (slug(name.as_deref().unwrap_or_default()), *number);
@@ -116,13 +115,13 @@ fn describe_pod(name: &str, labels: &Value, ports: &[Port]) -> Value {
 /// `name`: that of its Service, with room for a suffix.
 fn describe_proxy(
     inventory: &Inventory,
-    component: &Component<'_>,
-    (name, policy): (&str, &str),
-    selector: Option<&Value>,
+    subject: &Subject<'_>,
+    name: &str,
 ) -> Result<Vec<(&'static str, Value)>, String> {
+    let Subject { component, name: policy, selector, .. } = subject;
     let (workload, ports) = (component.workload, list_ports(component));
     let namespace = &workload.namespace;
-    let selector = selector.filter(|selector| selector["matchExpressions"].is_null());
+    let selector = selector.as_ref().filter(|selector| selector["matchExpressions"].is_null());
     let selector = selector.ok_or("no labels select only its pods: give them one")?;
     let mut pods = selector["matchLabels"].clone();
     if ports.first().is_none_or(|port| port.name != "rpc") {
@@ -144,7 +143,8 @@ fn describe_proxy(
         pods[IN_ROTATION] = "true".into();
     }
     let (labels, headless) = (json!({PROXY_OF: policy}), format!("{name}-pods"));
-    let describe = |version: &str, kind: &str, name: &str, (field, value): (&str, Value)| json!({"apiVersion": version, "kind": kind, "metadata": {"name": name, "namespace": namespace}, field: value});
+    let describe =
+        |kind: &str, name: &str, spec: Value| describe_object(kind, namespace, name, json!({"spec": spec}));
     let list = |describe: fn(&Port) -> Value| ports.iter().map(describe).collect::<Value>();
     let of_pods = list(|port| json!({"name": port.name, "port": port.number}));
     let of_proxy = list(|port| json!({"name": port.name, "port": port.number, "targetPort": port.name}));
@@ -152,31 +152,24 @@ fn describe_proxy(
     let template = json!({"metadata": {"labels": labels}, "spec": describe_pod(name, &labels, &ports)});
     let deployment = json!({"replicas": 2, "selector": {"matchLabels": labels}, "template": template});
     let budget = json!({"maxUnavailable": 1, "selector": {"matchLabels": labels}});
+    let lookup = json!({"clusterIP": "None", "selector": pods, "ports": of_pods});
     let mut objects = vec![
         (
             "Point your clients to this Service.",
-            describe("v1", "Service", name, ("spec", json!({"selector": labels, "ports": of_proxy}))),
+            describe("Service", name, json!({"selector": labels, "ports": of_proxy})),
         ),
-        (
-            "The pods in rotation, which the proxy looks up every second.",
-            describe(
-                "v1",
-                "Service",
-                &headless,
-                ("spec", json!({"clusterIP": "None", "selector": pods, "ports": of_pods})),
-            ),
-        ),
+        ("The pods in rotation, which the proxy looks up every second.", describe("Service", &headless, lookup)),
         (
             "After an edit, restart the Deployment.",
-            describe("v1", "ConfigMap", name, ("data", json!({"haproxy.cfg": config}))),
+            describe_object("ConfigMap", namespace, name, json!({"data": {"haproxy.cfg": config}})),
         ),
-        ("", describe("apps/v1", "Deployment", name, ("spec", deployment))),
-        ("", describe("policy/v1", "PodDisruptionBudget", name, ("spec", budget))),
+        ("", describe("Deployment", name, deployment)),
+        ("", describe("PodDisruptionBudget", name, budget)),
     ];
     if let Some(rules) = ingress::copy_rules(inventory, component, &ports) {
         let admit = |name: &str, pods: &Value, rules: Value| {
             let spec = json!({"podSelector": pods, "policyTypes": ["Ingress"], "ingress": rules});
-            let mut object = describe("networking.k8s.io/v1", "NetworkPolicy", name, ("spec", spec));
+            let mut object = describe("NetworkPolicy", name, spec);
             object["metadata"]["labels"] = labels.clone();
             object
         };
@@ -196,18 +189,11 @@ fn is_taken(inventory: &Inventory, namespace: &str, name: &str, policy: &str) ->
 }
 
 impl Proxies {
-    /// Each component has the name of its policy and its selector at its own place.
-    pub(crate) fn describe(
-        inventory: &Inventory,
-        components: &[Component<'_>],
-        policies: &[String],
-        selectors: &[Option<Value>],
-    ) -> Self {
+    pub(crate) fn describe(inventory: &Inventory, subjects: &[Subject<'_>]) -> Self {
         let (mut proxies, mut names) = (Self::default(), BTreeSet::new());
-        for ((component, policy), selector) in components.iter().zip(policies).zip(selectors) {
-            if !component.can_be_rerouted() {
-                continue;
-            }
+        for subject @ Subject { component, name: policy, .. } in
+            subjects.iter().filter(|of| of.component.can_be_rerouted())
+        {
             let Workload { namespace, name: workload, .. } = component.workload;
             // The name of a Service begins with a letter.
             let stem = slug(policy.trim_start_matches(|first: char| !first.is_ascii_alphabetic()));
@@ -217,7 +203,7 @@ impl Proxies {
                 !is_taken(inventory, namespace, name, policy) && names.insert((namespace, name.clone()))
             };
             let name = candidates.find(is_free).unwrap_or_default();
-            match describe_proxy(inventory, component, (&name, policy), selector.as_ref()) {
+            match describe_proxy(inventory, subject, &name) {
                 Err(why) => proxies.notes.push(format!("{namespace}/{workload} gets no proxy: {why}")),
                 Ok(objects) => {
                     let workload = component.workload;
@@ -237,7 +223,6 @@ impl Proxies {
     }
 
     pub fn format_yaml(&self) -> String {
-        let documents = self.objects.iter().map(|(about, object)| format_document(about, object));
-        documents.collect::<Vec<_>>().join("---\n")
+        format_documents(&self.objects)
     }
 }

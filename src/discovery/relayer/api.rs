@@ -4,12 +4,7 @@ use mainstay_core::client::{Setting, Software};
 use serde_json::Value;
 
 use super::{Relayer, chain::RelayedChain, read_version};
-use crate::{
-    Ports, Question,
-    container::Port,
-    examine::{Component, MOST_TRIES},
-    items, text,
-};
+use crate::{Ports, answers::get_json, container::Port, examine::Component, items, text};
 
 const USUAL_PORT: u16 = 3000;
 const NAMES: [&str; 4] = ["rest", "api", "rest-api", "http-rest"];
@@ -27,24 +22,16 @@ impl Component<'_> {
         let number = settings.find(&["rest-port"]).and_then(Setting::port).unwrap_or(USUAL_PORT);
         let by_name = || declared.iter().find(|port| port.0.as_deref().is_some_and(|name| NAMES.contains(&name)));
         let may_guess = self.workload.list_declared_ports().is_empty() && !self.workload.uses_host_network();
-        declared
-            .iter()
-            .find(|port| port.1 == number)
-            .or_else(by_name)
-            .cloned()
-            .or(may_guess.then_some((None, number)))
+        self.container.find_port(number).or_else(by_name).cloned().or(may_guess.then_some((None, number)))
     }
 
     pub async fn ask_hermes(&self, ports: &impl Ports) -> Option<Relayer> {
         let port = self.find_hermes_api().filter(|_| self.guess.software == Software::Hermes)?;
-        for pod in self.workload.pods.iter().filter(|pod| pod.ip.is_some()).take(MOST_TRIES) {
-            let get = async |path: String| {
-                let reply = ports.ask(pod, port.1, Question { path, body: None }).await.ok();
-                let mut answer: Value =
-                    reply.and_then(|of| serde_json::from_str(&of.body).ok()).unwrap_or_default();
-                answer.get_mut("result").map_or_default(Value::take)
+        for pod in self.workload.list_pods_to_ask() {
+            let get = async |path: &str| {
+                get_json(ports, pod, port.1, path).await.get_mut("result").map_or_default(Value::take)
             };
-            let state = get("/state".into()).await;
+            let state = get("/state").await;
             if !state["workers"].is_object() {
                 continue;
             }
@@ -52,10 +39,10 @@ impl Component<'_> {
             let is_in_a_path =
                 |id: &&str| id.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
             for id in items(&state["chains"]).iter().map(text).filter(is_in_a_path).take(MOST_CHAINS) {
-                let chain = RelayedChain::read(&get(format!("/chain/{id}")).await);
+                let chain = RelayedChain::read(&get(&format!("/chain/{id}")).await);
                 chains.extend(chain.map(|chain| chain.with_workers(&state["workers"]["Packet"])));
             }
-            let versions = get("/version".into()).await;
+            let versions = get("/version").await;
             let version = items(&versions)
                 .iter()
                 .find(|part| part["name"] == "ibc-relayer")

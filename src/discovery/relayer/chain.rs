@@ -5,9 +5,14 @@ use std::{collections::BTreeSet, net::IpAddr};
 use mainstay_core::policy::is_channel;
 use mainstay_telemetry::identify::{Identity, is_chain_id};
 use serde_json::{Value, json};
-use toml_edit::{DocumentMut, Item};
 
-use crate::{Inventory, items, pairs::list_hosts, references::describe_reference, text};
+use crate::{
+    Inventory, items,
+    objects::{name_of, namespace_of},
+    pairs::list_hosts,
+    references::describe_reference,
+    text,
+};
 
 /// Hermes' default of `max_gas`.
 const MAX_GAS: f64 = 400_000.0;
@@ -39,24 +44,9 @@ fn matches(pattern: &str, name: &str) -> bool {
         .is_some()
 }
 
-fn to_json(item: &Item) -> Value {
-    if let Some(table) = item.as_table_like() {
-        return table.iter().map(|(name, item)| (name, to_json(item))).collect();
-    }
-    if let Some(tables) = item.as_array_of_tables() {
-        return tables.iter().map(|table| to_json(&Item::Table(table.clone()))).collect();
-    }
-    if let Some(values) = item.as_array() {
-        return values.iter().map(|value| to_json(&Item::Value(value.clone()))).collect();
-    }
-    let number = || item.as_integer().map(Value::from).or_else(|| item.as_float().map(Value::from));
-    item.as_str().map(Value::from).or_else(number).or_else(|| item.as_bool().map(Value::from)).unwrap_or_default()
-}
-
 impl RelayedChain {
     pub(super) fn read_file(file: &str) -> Vec<Self> {
-        let document = file.trim_start_matches('\u{feff}').parse::<DocumentMut>().ok();
-        let config = document.map_or_default(|document| to_json(document.as_item()));
+        let config: Value = toml_edit::de::from_str(file.trim_start_matches('\u{feff}')).unwrap_or_default();
         let mut chains: Vec<_> = items(&config["chains"]).iter().filter_map(Self::read).collect();
         if config["mode"]["packets"]["enabled"] == false {
             chains.iter_mut().for_each(Self::relay_nothing);
@@ -155,9 +145,7 @@ impl RelayedChain {
         }
         let service =
             inventory.list_objects().find(|of| of["kind"] == "Service" && of["spec"]["clusterIP"] == host);
-        let name = |service: &Value| {
-            format!("{}.{}", text(&service["metadata"]["name"]), text(&service["metadata"]["namespace"]))
-        };
+        let name = |service: &Value| format!("{}.{}", name_of(service), namespace_of(service));
         self.host = Some(service.map_or_else(|| host.to_owned(), name));
         // Mainstay runs in another namespace.
         let is_short = !host.contains(['.', ':']);

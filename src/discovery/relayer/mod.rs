@@ -10,7 +10,12 @@ use mainstay_core::client::{Software, list_config_maps, list_containers};
 use mainstay_resources::policy::PortName;
 use serde_json::{Map, Value, json};
 
-use super::{Fact, Inventory, Workload, examine::Component, text};
+use super::{
+    Fact, Inventory, Workload,
+    examine::Component,
+    objects::{name_of, read_image_tag},
+    text,
+};
 use chain::RelayedChain;
 pub(crate) use source::write_source;
 pub(crate) use standby::{select_with_standby, write_standby_commands};
@@ -49,7 +54,7 @@ pub(crate) fn prepare<'a>(inventory: &Inventory, components: &mut Vec<Component<
         let is_answered = !relayer.chains.is_empty();
         if !is_answered {
             relayer.chains = read_config_file(inventory, component);
-            relayer.release = read_image_tag(component);
+            relayer.release = read_release(component);
             let is_enabled = component.container.settings.find_enabled(&["rest-enabled"]).is_some();
             relayer.api =
                 component.find_hermes_api().filter(|_| is_enabled).map(|port| component.workload.name_port(&port));
@@ -73,10 +78,9 @@ pub(crate) fn prepare<'a>(inventory: &Inventory, components: &mut Vec<Component<
     standbys
 }
 
-fn read_image_tag(component: &Component<'_>) -> Option<[u64; 2]> {
+fn read_release(component: &Component<'_>) -> Option<[u64; 2]> {
     let mut containers = list_containers(&component.workload.pod_spec);
-    let image = text(&containers.find(|container| container["name"] == *component.container.name)?["image"]);
-    let tag = image.split('@').next()?.rsplit_once(':')?.1;
+    let tag = read_image_tag(containers.find(|container| container["name"] == *component.container.name)?)?;
     read_version(tag.trim_start_matches('v').strip_prefix("1.")?)
 }
 
@@ -92,7 +96,7 @@ fn read_config_file(inventory: &Inventory, component: &Component<'_>) -> Vec<Rel
     let own = list_containers(spec).filter(|container| container["name"] == *component.container.name);
     let mounted: Vec<_> = own.flat_map(|container| list_config_maps(container, spec).0).collect();
     let maps = inventory.list("ConfigMap", &component.workload.namespace).iter();
-    let maps = maps.filter(|map| mounted.contains(&text(&map["metadata"]["name"])));
+    let maps = maps.filter(|map| mounted.contains(&name_of(map)));
     let files = maps.filter_map(|map| map["data"].as_object()).flat_map(Map::values);
     files.map(|file| RelayedChain::read_file(text(file))).find(|chains| !chains.is_empty()).unwrap_or_default()
 }

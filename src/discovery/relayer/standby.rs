@@ -3,7 +3,7 @@
 use mainstay_resources::policy::Role;
 use serde_json::{Value, json};
 
-use crate::{Workload, examine::Component, selector::contains_all, text, yaml::Resource};
+use crate::{Workload, examine::Component, objects::name_of, selector::contains_all, yaml::Resource};
 
 fn is_standby_of(standby: &Workload, primary: &Workload) -> bool {
     standby.name.strip_suffix("-standby") == Some(&primary.name)
@@ -77,7 +77,7 @@ pub(crate) fn write_standby_commands(policy: &mut Resource, component: &Componen
         .filter(Value::is_object)
         .unwrap_or_else(|| json!({"restart": {}, "page": {}}));
     steps["standby"] = describe(workload);
-    let (kubectl, own) = (format!("kubectl -n {namespace}"), text(&policy.object["metadata"]["name"]).to_owned());
+    let (kubectl, own) = (format!("kubectl -n {namespace}"), name_of(&policy.object).to_owned());
     for line in [
         "A standby relays when its machine is lost. It must not need that machine or its volumes:".into(),
         format!(

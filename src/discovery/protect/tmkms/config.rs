@@ -1,10 +1,13 @@
 //! `tmkms.toml` (0.15.0, `src/config`).
 
-use mainstay_core::client::{items, text};
+use mainstay_core::client::items;
 use serde_json::{Value, json};
 use toml_edit::{DocumentMut, Item, Table, value};
 
-use crate::protect::{Validator, command::list_words, script::split_commands};
+use crate::{
+    objects::name_of,
+    protect::{Validator, command::list_words, script::split_commands},
+};
 
 pub(super) const SOCKET: &str = "/mainstay/kms/kms.sock";
 pub(super) const STATE_FOLDER: &str = "/mainstay/tmkms";
@@ -94,7 +97,7 @@ impl<'a> Config<'a> {
     }
 
     pub fn list_obstacles(&self) -> Vec<String> {
-        let (map, entry) = (text(&self.map["metadata"]["name"]), self.entry);
+        let (map, entry) = (name_of(self.map), self.entry);
         let several = ["chain", "validator"].into_iter().filter(|name| self.list_tables(name).count() != 1);
         let explain = |name| {
             format!(
