@@ -1,13 +1,13 @@
 //! Reads YAML and JSON as kubectl does, with the line of every field.
 
-use std::{collections::BTreeMap, fmt};
+use std::{collections::BTreeMap, fmt, iter::successors};
 
 use mainstay_apiserver::without_nulls;
 use mainstay_core::yaml::{self, MOST_DEPTH, MOST_NODES};
 use mainstay_resources::{Network, NodeHealthPolicy};
 use serde::{
     Deserialize, Deserializer,
-    de::{self, MapAccess, SeqAccess, Visitor},
+    de::{self, MapAccess, SeqAccess, Visitor, value::SeqAccessDeserializer},
 };
 use serde_json::{Map, Number, Value};
 use serde_saphyr::{Spanned, options::DuplicateKeyPolicy};
@@ -120,16 +120,8 @@ impl Document {
     /// The line of a field, or of its nearest parent in the file. Elements of a list are found by index (`spec.rules[2]`)
     /// and by name (`spec.rules[slow]`).
     pub fn line(&self, path: &str) -> Option<u64> {
-        let mut path = path;
-        loop {
-            if let Some(line) = self.places.get(path) {
-                return Some(*line);
-            }
-            path = &path[..path.rfind(['.', '[']).unwrap_or(0)];
-            if path.is_empty() {
-                return self.places.get("").copied();
-            }
-        }
+        let mut outwards = successors(Some(path), |path| Some(&path[..path.rfind(['.', '['])?])).chain([""]);
+        outwards.find_map(|path| self.places.get(path)).copied()
     }
 }
 
@@ -279,12 +271,8 @@ impl<'de> Visitor<'de> for ContentVisitor {
         Ok(Content::Leaf(Value::Null))
     }
 
-    fn visit_seq<A: SeqAccess<'de>>(self, mut seq: A) -> Result<Content, A::Error> {
-        let mut nodes = Vec::new();
-        while let Some(node) = seq.next_element()? {
-            nodes.push(node);
-        }
-        Ok(Content::List(nodes))
+    fn visit_seq<A: SeqAccess<'de>>(self, seq: A) -> Result<Content, A::Error> {
+        Vec::deserialize(SeqAccessDeserializer::new(seq)).map(Content::List)
     }
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Content, A::Error> {

@@ -12,12 +12,12 @@ use std::{
     fmt,
 };
 
-use mainstay_core::policy::ChainKind;
-use mainstay_core::signal::text::line;
-use mainstay_resources::Family;
+use itertools::Itertools as _;
+use mainstay_core::{policy::ChainKind, signal::text::line};
+use mainstay_resources::{Family, GROUP};
 
 use crate::read::{SyntaxError, documents};
-use object::{Kinds, Object};
+use object::Object;
 
 /// The families of the networks in the files, and one for all others.
 #[derive(Clone, Debug)]
@@ -64,8 +64,6 @@ pub struct Report {
 
 /// Checks pairs of file name and text. Networks and policies may be in different files.
 pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
-    // Built once: compiling the rules of the definitions takes far longer than checking an object.
-    static KINDS: std::sync::LazyLock<Kinds> = std::sync::LazyLock::new(Kinds::new);
     let mut findings = Vec::new();
     let mut objects: Vec<Object> = Vec::new();
     let mut pods = Vec::new();
@@ -96,12 +94,8 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
             findings.push(file_finding(Weight::Error, line, message));
         }
         if !others.is_empty() {
-            let list = others.into_iter().collect::<Vec<_>>().join(", ");
-            findings.push(file_finding(
-                Weight::Note,
-                None,
-                format!("not of {}, not checked: {list}", mainstay_resources::GROUP),
-            ));
+            let message = format!("not of {GROUP}, not checked: {}", others.iter().join(", "));
+            findings.push(file_finding(Weight::Note, None, message));
         }
     }
     let families = Families {
@@ -109,7 +103,7 @@ pub fn check(files: &[(String, String)], family: Option<Family>) -> Report {
         others: family.unwrap_or(Family::CometBFT),
     };
     for object in &mut objects {
-        findings.extend(object.check(&KINDS, &families));
+        findings.extend(object.check(&families));
     }
     findings.extend(shared_keys::find(&objects));
     findings.extend(warnings::find(&objects));

@@ -1,33 +1,25 @@
 //! Checks one object: its schema, then its rules, then the operator process's own validation.
 
+use std::sync::LazyLock;
+
+use itertools::Itertools as _;
 use mainstay_apiserver::{Definition, without_nulls};
-use mainstay_core::policy;
+use mainstay_core::{client::text, policy};
 use mainstay_resources::{
     FailoverGroup, Family, GROUP, Network, NodeHealthPolicy, SigningIdentity, VERSION, crds,
 };
 use mainstay_signing::{plain_name, split};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use super::{Families, Finding, Weight, address_keys};
 use crate::Document;
 
-/// The kinds of `mainstay.dev`.
-pub struct Kinds(Vec<Kind>);
-
-struct Kind {
-    name: String,
-    definition: Definition,
-}
-
-impl Kinds {
-    pub fn new() -> Self {
-        let kind = |crd: &Value| Kind {
-            name: text(crd, "/spec/names/kind").to_owned(),
-            definition: Definition::new(&crd["spec"]["versions"][0]),
-        };
-        Self(crds::all().iter().map(kind).collect())
-    }
-}
+/// The kinds of `mainstay.dev`. Built once: compiling the rules of the definitions takes far longer than checking an object.
+static KINDS: LazyLock<Vec<(String, Definition)>> = LazyLock::new(|| {
+    let read = |spec: &Value| (text(&spec["names"]["kind"]).to_owned(), Definition::new(&spec["versions"][0]));
+    crds::all().iter().map(|crd| read(&crd["spec"])).collect()
+});
 
 /// An object of `mainstay.dev`. Its typed form is set once no error was found.
 pub struct Object {
@@ -40,44 +32,55 @@ pub struct Object {
 }
 
 impl Object {
+    fn kind(&self) -> &str {
+        text(&self.document.value["kind"])
+    }
+
+    fn name(&self) -> &str {
+        text(&self.document.value["metadata"]["name"])
+    }
+
+    /// As the API server would store it.
+    fn parse<T: DeserializeOwned>(&self) -> Result<T, Finding> {
+        let parsed = serde_json::from_value(without_nulls(self.document.value.clone()));
+        parsed.map_err(|error| self.error("", error.to_string()))
+    }
+
     pub fn is_invalid_network(&self, name: &str) -> bool {
-        let value = &self.document.value;
-        self.network.is_none() && text(value, "/kind") == "Network" && text(value, "/metadata/name") == name
+        self.network.is_none() && self.kind() == "Network" && self.name() == name
     }
 
     /// For an object of another API group, the error is its kind.
     pub fn new(file: &str, document: Document) -> Result<Self, String> {
-        let version = text(&document.value, "/apiVersion");
+        let version = text(&document.value["apiVersion"]);
         // A misspelled group would otherwise count as that of another API, and pass.
         if version.split_once('/').is_some_and(|(group, _)| group == GROUP || group.starts_with("mainstay")) {
             let file = file.to_owned();
             return Ok(Self { file, document, policy: None, network: None, group: None, identity: None });
         }
-        let kind = text(&document.value, "/kind");
+        let kind = text(&document.value["kind"]);
         Err(if kind.is_empty() { "an object without a kind".into() } else { kind.to_owned() })
     }
 
     /// Name and family, if the object is a network.
     pub fn network_family(&self) -> Option<(String, policy::ChainKind)> {
-        let value = &self.document.value;
-        let family: Family = serde_json::from_value(value["spec"]["family"].clone()).ok()?;
-        let network = serde_json::from_value::<Network>(without_nulls(value.clone()));
-        let kind = network.map_or_else(|_| family.into(), |network| (&network.spec).into());
-        (text(value, "/kind") == "Network").then(|| (text(value, "/metadata/name").to_owned(), kind))
+        let family: Family = serde_json::from_value(self.document.value["spec"]["family"].clone()).ok()?;
+        let kind = self.parse::<Network>().map_or_else(|_| family.into(), |network| (&network.spec).into());
+        (self.kind() == "Network").then(|| (self.name().to_owned(), kind))
     }
 
     /// Finds everything that would be refused.
-    pub(super) fn check(&mut self, kinds: &Kinds, families: &Families) -> Vec<Finding> {
+    pub(super) fn check(&mut self, families: &Families) -> Vec<Finding> {
         let value = &self.document.value;
-        let known = || kinds.0.iter().map(|kind| kind.name.as_str()).collect::<Vec<_>>().join(", ");
-        if text(value, "/apiVersion") != format!("{GROUP}/{VERSION}") {
+        if text(&value["apiVersion"]) != format!("{GROUP}/{VERSION}") {
             return vec![self.error("apiVersion", format!("unknown version: write {GROUP}/{VERSION}"))];
         }
-        let Some(kind) = kinds.0.iter().find(|kind| kind.name == text(value, "/kind")) else {
-            return vec![self.error("kind", format!("unknown kind: write one of {}", known()))];
+        let Some((_, definition)) = KINDS.iter().find(|(kind, _)| kind == self.kind()) else {
+            let known = KINDS.iter().map(|(kind, _)| kind).join(", ");
+            return vec![self.error("kind", format!("unknown kind: write one of {known}"))];
         };
         let mut findings: Vec<_> = self.name_problem().into_iter().collect();
-        let problems = kind.definition.problems(value, None).into_iter();
+        let problems = definition.problems(value, None).into_iter();
         findings.extend(problems.map(|(path, mut message)| {
             if message.ends_with("integer or string: \"number\"") {
                 message += "; Kubernetes takes a decimal here only in quotes, such as \"0.9\", or a share as 90%";
@@ -85,18 +88,17 @@ impl Object {
             self.error(&path, message)
         }));
         if findings.is_empty() {
-            findings.extend(self.compile(families));
+            findings.extend(self.compile(families).err());
         }
         findings
     }
 
     pub fn finding(&self, weight: Weight, path: &str, message: impl Into<String>) -> Finding {
-        let (kind, name) = (text(&self.document.value, "/kind"), text(&self.document.value, "/metadata/name"));
         Finding {
             weight,
             file: self.file.clone(),
             line: self.document.line(path),
-            object: format!("{kind}/{name}"),
+            object: format!("{}/{}", self.kind(), self.name()),
             path: path.to_owned(),
             message: message.into(),
         }
@@ -107,71 +109,59 @@ impl Object {
     }
 
     fn name_problem(&self) -> Option<Finding> {
-        let metadata = &self.document.value["metadata"];
-        if metadata["generateName"].is_string() {
-            return None;
-        }
-        match metadata["name"].as_str() {
-            None | Some("") => {
-                Some(self.error("metadata.name", "Required value: name or generateName is required"))
+        let message = match self.name() {
+            _ if self.document.value["metadata"]["generateName"].is_string() => return None,
+            "" => "Required value: name or generateName is required",
+            name if name.len() > 253 || !name.split('.').all(is_label) => {
+                "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.'"
             }
-            Some(name) if name.len() > 253 || !name.split('.').all(is_label) => Some(self.error(
-                "metadata.name",
-                "a lowercase RFC 1123 subdomain must consist of lower case alphanumeric characters, '-' or '.'",
-            )),
-            Some(_) => None,
-        }
+            _ => return None,
+        };
+        Some(self.error("metadata.name", message))
     }
 
     /// The operator process's own validation. Stores the typed object for the warnings.
-    fn compile(&mut self, families: &Families) -> Option<Finding> {
-        let value = without_nulls(self.document.value.clone());
-        match text(&value, "/kind") {
-            "NodeHealthPolicy" => match serde_json::from_value::<NodeHealthPolicy>(value) {
-                Ok(object) => match policy::validate(&object, families.of(&object.spec.network)) {
-                    Ok(policy) => self.policy = Some((object, policy)),
-                    Err(problem) => return Some(self.error(&problem.place, problem.help)),
-                },
-                Err(error) => return Some(self.error("", error.to_string())),
-            },
-            "Network" => match serde_json::from_value::<Network>(value) {
-                Ok(object) => match policy::validate_network(&object) {
-                    Ok(_) => match address_keys::find(&object.spec) {
-                        Some(field) => return Some(self.error(&field, address_keys::REFUSAL)),
-                        None => self.network = Some(object),
-                    },
-                    Err(policy::NetworkProblem::Client(problem)) => {
-                        return Some(self.error(&problem.place, problem.help));
-                    }
-                    Err(problem) => return Some(self.error("", problem.to_string())),
-                },
-                Err(error) => return Some(self.error("", error.to_string())),
-            },
-            "FailoverGroup" => match serde_json::from_value::<FailoverGroup>(value) {
-                Ok(object) => match mainstay_signing::invalid_member(&object.spec) {
-                    Some(why) => return Some(self.error("spec.members", why)),
-                    None => self.group = Some(object),
-                },
-                Err(error) => return Some(self.error("", error.to_string())),
-            },
-            "SigningIdentity" => match serde_json::from_value::<SigningIdentity>(value) {
-                Ok(object) if object.metadata.name.as_deref().and_then(split).is_some() => {
-                    self.identity = Some(object);
+    fn compile(&mut self, families: &Families) -> Result<(), Finding> {
+        match self.kind() {
+            "NodeHealthPolicy" => {
+                let object: NodeHealthPolicy = self.parse()?;
+                let policy = policy::validate(&object, families.of(&object.spec.network));
+                self.policy = Some((object, policy.map_err(|problem| self.error(&problem.place, problem.help))?));
+            }
+            "Network" => {
+                let object: Network = self.parse()?;
+                policy::validate_network(&object).map_err(|problem| match problem {
+                    policy::NetworkProblem::Client(problem) => self.error(&problem.place, problem.help),
+                    problem => self.error("", problem.to_string()),
+                })?;
+                if let Some(field) = address_keys::find(&object.spec) {
+                    return Err(self.error(&field, address_keys::REFUSAL));
                 }
-                Ok(object) => {
-                    let plain = object.metadata.name.as_deref().and_then(plain_name);
-                    let message = plain.map_or(NAMED_AFTER_ITS_KEY.into(), |plain| {
+                self.network = Some(object);
+            }
+            "FailoverGroup" => {
+                let object: FailoverGroup = self.parse()?;
+                if let Some(why) = mainstay_signing::invalid_member(&object.spec) {
+                    return Err(self.error("spec.members", why));
+                }
+                self.group = Some(object);
+            }
+            "SigningIdentity" => {
+                let object: SigningIdentity = self.parse()?;
+                let name = object.metadata.name.as_deref();
+                if name.and_then(split).is_none() {
+                    let message = name.and_then(plain_name).map_or(NAMED_AFTER_ITS_KEY.into(), |plain| {
                         format!(
                             "a key has only one valid name, and this chain id needs no encoding: write {plain}"
                         )
                     });
-                    return Some(self.error("metadata.name", message));
+                    return Err(self.error("metadata.name", message));
                 }
-                Err(error) => return Some(self.error("", error.to_string())),
-            },
+                self.identity = Some(object);
+            }
             _ => {}
         }
-        None
+        Ok(())
     }
 }
 
@@ -179,10 +169,6 @@ impl Object {
 const NAMED_AFTER_ITS_KEY: &str = "the name of a SigningIdentity is CHAIN_ID.PUBLIC_KEY, the key with 64 hexadecimal \
                                    digits (of BLS keys 96) in lower case: `mainstay identity FILE --chain CHAIN_ID` \
                                    prints that of a priv_validator_key.json";
-
-fn text<'a>(value: &'a Value, pointer: &str) -> &'a str {
-    value.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
-}
 
 fn is_label(label: &str) -> bool {
     let inner = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'-';

@@ -17,7 +17,7 @@ use mainstay_resources::{
 };
 use mainstay_signing::split;
 
-use super::{Finding, Weight, object::Object};
+use super::{Finding, Weight, object::Object, slow_groups};
 
 pub fn find(objects: &[Object]) -> Vec<Finding> {
     let networks: Vec<&Network> = objects.iter().filter_map(|object| object.network.as_ref()).collect();
@@ -37,7 +37,7 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
             admission(&policy.network, &policy.id.namespace, &networks, &mut warn);
             escalation(policy, &mut warn);
             if let Some((path, message)) =
-                super::slow_groups::find_delay(policy, objects.iter().filter_map(|other| other.group.as_ref()))
+                slow_groups::find_delay(policy, objects.iter().filter_map(|other| other.group.as_ref()))
             {
                 warn(path, message.into());
             }
@@ -54,12 +54,8 @@ pub fn find(objects: &[Object]) -> Vec<Finding> {
         }
         if let Some(identity) = &object.identity {
             chain(identity, &networks, &mut warn);
-            let network =
-                networks.iter().find(|network| network.metadata.name.as_ref() == Some(&identity.spec.network));
-            if let Some(message) = super::slow_groups::find_long_window(
-                identity.spec.window,
-                network.map(|network| network.spec.block_time),
-            ) {
+            let block_time = named(&networks, &identity.spec.network).map(|network| network.spec.block_time);
+            if let Some(message) = slow_groups::find_long_window(identity.spec.window, block_time) {
                 warn("spec.window", message);
             }
         }

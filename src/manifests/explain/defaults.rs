@@ -6,6 +6,7 @@ use mainstay_core::policy::{
     words::{duration, threshold},
 };
 use mainstay_resources::{FILLED_DEFAULTS, GROUP, NodeHealthPolicy, VERSION, policy::Guard};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
@@ -63,39 +64,29 @@ pub fn object(object: &NodeHealthPolicy, policy: &Policy) -> Value {
             "guard": guard(limits, &object.spec.guard),
             "notify": sinks,
     });
-    if !needs.is_empty() {
-        spec["needs"] = json!(needs);
-    }
-    if let Some(client) = &object.spec.client {
-        spec["client"] = json!(client);
-    }
-    if let Some(volume) = volume {
-        spec["volume"] = json!(volume);
-    }
-    if !disposable_volumes.is_empty() {
-        spec["disposableVolumes"] = json!(disposable_volumes);
-    }
-    if *only_sequencer {
-        spec["onlySequencer"] = json!(true);
-    }
-    if *shared_slashing_protection {
-        spec["sharedSlashingProtection"] = json!(true);
-    }
-    if *without_keys {
-        spec["withoutKeys"] = json!(true);
-    }
-    if !object.spec.log_lines.is_empty() {
-        spec["logLines"] = json!(object.spec.log_lines);
-    }
-    if !joins.is_empty() {
-        spec["joins"] = json!(joins);
-    }
+    add_if_set(&mut spec, "needs", needs);
+    add_if_set(&mut spec, "client", &object.spec.client);
+    add_if_set(&mut spec, "volume", volume);
+    add_if_set(&mut spec, "disposableVolumes", disposable_volumes);
+    add_if_set(&mut spec, "onlySequencer", only_sequencer);
+    add_if_set(&mut spec, "sharedSlashingProtection", shared_slashing_protection);
+    add_if_set(&mut spec, "withoutKeys", without_keys);
+    add_if_set(&mut spec, "logLines", &object.spec.log_lines);
+    add_if_set(&mut spec, "joins", joins);
     json!({
         "apiVersion": format!("{GROUP}/{VERSION}"),
         "kind": "NodeHealthPolicy",
         "metadata": metadata,
         "spec": spec,
     })
+}
+
+/// Leaves out what is absent, false, or an empty list.
+fn add_if_set(object: &mut Value, field: &str, value: &impl Serialize) {
+    let value = json!(value);
+    if ![Value::Null, json!(false), json!([])].contains(&value) {
+        object[field] = value;
+    }
 }
 
 pub fn source(source: &Source) -> Value {
@@ -129,9 +120,7 @@ pub fn source(source: &Source) -> Value {
         SourceKind::Scrape { port, path, reads, picks } => {
             signals = picks.iter().map(|of| pick(of, "metric")).collect();
             let mut scrape = json!({"port": port, "path": path});
-            if let Some(reads) = reads {
-                scrape["reads"] = json!(reads);
-            }
+            add_if_set(&mut scrape, "reads", reads);
             scrape
         }
         SourceKind::HttpJson { port, path, picks } => {
@@ -150,16 +139,10 @@ pub fn source(source: &Source) -> Value {
     if let Some(call) = &options.call {
         (body["method"], body["params"]) = (json!(call.method), json!(call.params));
     }
-    if let Some(pointer) = &options.chain_id {
-        body["chainId"] = json!(pointer);
-    }
-    if !options.validators.is_empty() {
-        source["validators"] = json!(options.validators);
-    }
+    add_if_set(&mut body, "chainId", &options.chain_id);
+    add_if_set(&mut source, "validators", &options.validators);
     source[kind.name()] = body;
-    if !signals.is_empty() {
-        source["signals"] = json!(signals);
-    }
+    add_if_set(&mut source, "signals", &signals);
     source
 }
 
@@ -177,9 +160,7 @@ fn pick(pick: &Pick, place: &str) -> Value {
         Conversion::Equals(text) => value["equals"] = json!(text),
         Conversion::NotEquals(text) => value["notEquals"] = json!(text),
     }
-    if let Some(combine) = combine {
-        value["combine"] = json!(combine);
-    }
+    add_if_set(&mut value, "combine", combine);
     value
 }
 
@@ -250,20 +231,14 @@ fn guard(limits: &Limits, written: &Guard) -> Value {
         value["duties"] =
             json!({"clearFor": duration(duties.clear_for), "waitAtMost": duration(duties.wait_at_most)});
     }
-    if let Some(quorum) = quorum {
-        value["quorum"] = json!(quorum);
-    }
-    if !budget_per_target.is_empty() {
-        value["budgetPerTarget"] = json!(limits(budget_per_target));
-    }
+    add_if_set(&mut value, "quorum", quorum);
+    add_if_set(&mut value, "budgetPerTarget", &limits(budget_per_target));
     if let Some(StormLimit { targets, per, cooldown }) = storm {
         value["storm"] = json!({"targets": targets, "per": duration(*per), "cooldown": duration(*cooldown)});
     }
     if written.approvals.is_some() {
         value["approvals"] = json!({"required": approvals});
     }
-    if !written.windows.is_empty() {
-        value["windows"] = json!(written.windows);
-    }
+    add_if_set(&mut value, "windows", &written.windows);
     value
 }

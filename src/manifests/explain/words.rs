@@ -9,7 +9,7 @@ use mainstay_core::policy::{
 use mainstay_core::work::{LONGEST_WAIT, RestartFacts};
 use mainstay_resources::{
     HealthyShare, NodeHealthPolicy,
-    policy::{Mode, PortName, Role, Severity},
+    policy::{Mode, Role, Severity},
 };
 
 pub fn explain(object: &NodeHealthPolicy, policy: &Policy, chain: ChainKind) -> String {
@@ -136,7 +136,7 @@ impl Page {
         let has_rule =
             |name: &str, is_written: bool| !is_written && policy.rules.iter().any(|rule| rule.name == name);
         let (cost, written) = (policy.restart_cost(), policy.written);
-        let is_validator = policy.role == mainstay_resources::policy::Role::Validator;
+        let is_validator = policy.role == Role::Validator;
         let hang = RestartFacts { is_validator, ..RestartFacts::of_cost(cost) }.find_wait();
         if hang.time >= LONGEST_WAIT || policy.has_quorum() || policy.escalation.fails_over_first() {
             return;
@@ -277,23 +277,19 @@ impl Page {
 }
 
 fn asked(kind: &SourceKind) -> String {
-    let port = |port: &PortName| match port {
-        PortName::Number(number) => number.to_string(),
-        PortName::Name(name) => name.clone(),
-    };
     match kind {
-        SourceKind::CometBft { port: of, rest: None } => format!("CometBFT RPC on port {}", port(of)),
-        SourceKind::CometBft { port: of, rest: Some(rest) } => {
-            format!("CometBFT RPC on port {} and Cosmos REST on port {}", port(of), port(rest))
+        SourceKind::CometBft { port, rest } => {
+            let rest = rest.as_ref().map_or_default(|rest| format!(" and Cosmos REST on port {rest}"));
+            format!("CometBFT RPC on port {port}{rest}")
         }
-        SourceKind::Execution(of) => format!("Ethereum JSON-RPC on port {}", port(of)),
-        SourceKind::Consensus(of) => format!("Beacon API on port {}", port(of)),
-        SourceKind::OpNode(of) => format!("JSON-RPC of op-node on port {}", port(of)),
-        SourceKind::Substrate(of) => format!("Substrate JSON-RPC on port {}", port(of)),
-        SourceKind::Solana { port: of, .. } => format!("Solana JSON-RPC on port {}", port(of)),
-        SourceKind::Web3Signer(of) => format!("Web3Signer on port {}", port(of)),
-        SourceKind::Hermes(of) => format!("Hermes REST on port {}", port(of)),
-        SourceKind::Chainlink(of) => format!("Chainlink health on port {}", port(of)),
+        SourceKind::Execution(port) => format!("Ethereum JSON-RPC on port {port}"),
+        SourceKind::Consensus(port) => format!("Beacon API on port {port}"),
+        SourceKind::OpNode(port) => format!("JSON-RPC of op-node on port {port}"),
+        SourceKind::Substrate(port) => format!("Substrate JSON-RPC on port {port}"),
+        SourceKind::Solana { port, .. } => format!("Solana JSON-RPC on port {port}"),
+        SourceKind::Web3Signer(port) => format!("Web3Signer on port {port}"),
+        SourceKind::Hermes(port) => format!("Hermes REST on port {port}"),
+        SourceKind::Chainlink(port) => format!("Chainlink health on port {port}"),
         SourceKind::Feed { contract, heartbeat } => {
             format!("feed {contract}, heartbeat {}, through the references,", duration(*heartbeat))
         }
@@ -302,14 +298,14 @@ fn asked(kind: &SourceKind) -> String {
             format!("IBC (chains: {}, channel ends: {ends}), once for all targets,", chains.len())
         }
         SourceKind::Wallet { address, .. } => format!("wallet {address}, through the references,"),
-        SourceKind::Scrape { port: of, path, reads, picks } => {
+        SourceKind::Scrape { port, path, reads, picks } => {
             let known = reads.map_or_default(|reads| format!(" of {reads:?}"));
             let more = if picks.is_empty() { String::new() } else { format!(" and {} more", picks.len()) };
-            format!("metrics{known}{more} on port {}{path}", port(of))
+            format!("metrics{known}{more} on port {port}{path}")
         }
-        SourceKind::HttpJson { port: of, path, .. } => format!("JSON on port {}{path}", port(of)),
-        SourceKind::Api { port: at, .. } => format!("the requests of its client on port {}", port(at)),
-        SourceKind::Work { port: at, .. } => format!("the counters of its client on port {}", port(at)),
+        SourceKind::HttpJson { port, path, .. } => format!("JSON on port {port}{path}"),
+        SourceKind::Api { port, .. } => format!("the requests of its client on port {port}"),
+        SourceKind::Work { port, .. } => format!("the counters of its client on port {port}"),
         SourceKind::Prometheus { query, .. } => format!("query {query}, once for all targets,"),
     }
 }

@@ -8,7 +8,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,
-    policy::{Failover, Job, Matching, Need, Remediation, Reroute},
+    policy::{Failover, Job, Matching, Need, Remediation},
 };
 
 use super::{Page, duration, times};
@@ -49,81 +49,67 @@ impl Page {
     }
 
     fn restart(&mut self, escalation: Option<&Remediation>, policy: &Policy) {
-        let written = escalation.and_then(|escalation| escalation.restart.as_ref());
-        if let Some(step) = &policy.escalation.restart {
-            let method = match step.method {
-                RestartMethod::Eviction => "by eviction, which respects disruption budgets",
-                RestartMethod::Delete => "by a graceful delete with preconditions",
-            };
-            self.line(&format!("restart the pod {method}"), escalation.is_some());
-            let own = |is: fn(&mainstay_resources::policy::Restart) -> bool| written.is_some_and(is);
-            let within = format!("  fails unless the target is healthy again within {}", duration(step.within));
-            self.line(&within, own(|restart| restart.within.is_some()));
-            let again =
-                if step.only_if_helped && step.attempts > 1 { ", again only if the last helped" } else { "" };
-            let period = if policy.written.attempts {
-                "in one incident".into()
-            } else {
-                format!("until it has worked for {}", duration(time_to_have_helped(policy.role)))
-            };
-            let attempts = format!("  at most {} {period}{again}", times(step.attempts));
-            self.from(
-                &attempts,
-                own(|restart| restart.attempts.is_some()),
-                "a third restart does not help where two did not",
-            );
-            let unless = if policy.written.cooldown || policy.written.attempts {
-                String::new()
-            } else {
-                format!(", unless it has worked for {} since", duration(time_of_relapse(policy.role)))
-            };
-            let rest = format!("  cooldown of {} after the first{unless}", duration(step.cooldown));
-            self.from(
-                &rest,
-                own(|restart| restart.cooldown.is_some()),
-                "enough time to see whether the restart helped",
-            );
-            let relapse = match (policy.written.attempts, policy.written.cooldown) {
-                (true, _) => String::new(),
-                (false, true) => "; a new hang always gets a restart".into(),
-                (false, false) => {
-                    format!("; a new hang gets a restart within {}", duration(PAUSES_OF_DEAD_PROCESS.1))
-                }
-            };
-            let grows = format!(
-                "  each cooldown {} times the one before, at most {}{relapse}",
-                step.backoff_factor,
-                duration(step.backoff_max)
-            );
-            self.from(
-                &grows,
-                own(|restart| restart.backoff.is_some()),
-                "repeated restarts must not keep a node down",
-            );
-            if let Some(grace) = policy.escalation.restart.and_then(|restart| restart.grace_if_hung) {
-                self.line(
-                    &format!(
-                        "  a pod that has hung for its wait, or for two minutes, gets {} s to end",
-                        grace / 1_000
-                    ),
-                    true,
-                );
-            } else if policy.is_kill_safe() {
-                let text = format!("  a pod that hangs gets {} s to end", mainstay_core::fleet::SHORT_GRACE);
-                self.from(&text, false, "if the source of its client shows that a kill loses nothing");
+        let Some(step) = &policy.escalation.restart else { return };
+        let written = escalation.and_then(|escalation| escalation.restart.clone()).unwrap_or_default();
+        let method = match step.method {
+            RestartMethod::Eviction => "by eviction, which respects disruption budgets",
+            RestartMethod::Delete => "by a graceful delete with preconditions",
+        };
+        self.line(&format!("restart the pod {method}"), escalation.is_some());
+        let within = format!("  fails unless the target is healthy again within {}", duration(step.within));
+        self.line(&within, written.within.is_some());
+        let again = if step.only_if_helped && step.attempts > 1 { ", again only if the last helped" } else { "" };
+        let period = if policy.written.attempts {
+            "in one incident".into()
+        } else {
+            format!("until it has worked for {}", duration(time_to_have_helped(policy.role)))
+        };
+        let attempts = format!("  at most {} {period}{again}", times(step.attempts));
+        self.from(&attempts, written.attempts.is_some(), "a third restart does not help where two did not");
+        let unless = if policy.written.cooldown || policy.written.attempts {
+            String::new()
+        } else {
+            format!(", unless it has worked for {} since", duration(time_of_relapse(policy.role)))
+        };
+        let rest = format!("  cooldown of {} after the first{unless}", duration(step.cooldown));
+        self.from(&rest, written.cooldown.is_some(), "enough time to see whether the restart helped");
+        let relapse = match (policy.written.attempts, policy.written.cooldown) {
+            (true, _) => String::new(),
+            (false, true) => "; a new hang always gets a restart".into(),
+            (false, false) => {
+                format!("; a new hang gets a restart within {}", duration(PAUSES_OF_DEAD_PROCESS.1))
             }
-            if let Some(grace) = policy.find_needed_grace() {
-                self.origin(
-                    &format!("  a pod that may be writing gets {grace} s to end, or its own grace period if that is longer"),
-                    "preset: with less time, databases of this family lose blocks or break",
-                );
-            }
+        };
+        let grows = format!(
+            "  each cooldown {} times the one before, at most {}{relapse}",
+            step.backoff_factor,
+            duration(step.backoff_max)
+        );
+        self.from(&grows, written.backoff.is_some(), "repeated restarts must not keep a node down");
+        if let Some(grace) = step.grace_if_hung {
+            self.line(
+                &format!(
+                    "  a pod that has hung for its wait, or for two minutes, gets {} s to end",
+                    grace / 1_000
+                ),
+                true,
+            );
+        } else if policy.is_kill_safe() {
+            let text = format!("  a pod that hangs gets {} s to end", mainstay_core::fleet::SHORT_GRACE);
+            self.from(&text, false, "if the source of its client shows that a kill loses nothing");
+        }
+        if let Some(grace) = policy.find_needed_grace() {
+            self.origin(
+                &format!(
+                    "  a pod that may be writing gets {grace} s to end, or its own grace period if that is longer"
+                ),
+                "preset: with less time, databases of this family lose blocks or break",
+            );
         }
     }
 
     fn reroute(&mut self, escalation: Option<&Remediation>, step: &RerouteStep) {
-        let written = escalation.and_then(|escalation| escalation.reroute.as_ref());
-        let own = |is: fn(&Reroute) -> bool| written.is_some_and(is);
+        let written = escalation.and_then(|escalation| escalation.reroute.clone()).unwrap_or_default();
         let after = step.after.map_or_default(|after| format!("after {} of failure, ", duration(after)));
         self.line(
             &format!("reroute: {after}out of its Services, by label or gate mainstay.dev/in-rotation"),
@@ -131,7 +117,7 @@ impl Page {
         );
         self.from(
             &format!("  {} to recover out of rotation before the next step", duration(step.within)),
-            own(|reroute| reroute.within.is_some()),
+            written.within.is_some(),
             "a node that was only overloaded catches up in a minute",
         );
         self.line(
@@ -140,15 +126,11 @@ impl Page {
             } else {
                 format!("  at most {} in one incident", times(step.attempts))
             },
-            own(|reroute| reroute.attempts.is_some()),
+            written.attempts.is_some(),
         );
         self.from(
-            &format!(
-                "  at least {} in rotation and at least {} out of it",
-                duration(step.stay),
-                duration(step.stay)
-            ),
-            own(|reroute| reroute.stay.is_some()),
+            &format!("  at least {0} in rotation and at least {0} out of it", duration(step.stay)),
+            written.stay.is_some(),
             "frequent changes are worse than either state",
         );
         if step.quarantine_the_last {
