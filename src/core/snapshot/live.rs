@@ -20,8 +20,7 @@ pub struct Live {
     pub cron_job: CronJobFacts,
     #[serde(default)]
     pub group: GroupFacts,
-    #[serde(default)]
-    #[serde(rename = "vantage")]
+    #[serde(default, rename = "vantage")]
     pub peers: PeerView,
 }
 

@@ -82,9 +82,3 @@ pub struct Recurrence {
     /// The change before which it needed none, such as `its image changed from a to b`.
     pub change: Option<String>,
 }
-
-impl PastFacts {
-    pub(super) fn is_empty(&self) -> bool {
-        *self == Self::default()
-    }
-}

@@ -2,6 +2,7 @@
 
 use mainstay_resources::{Action, reported::Cause};
 use serde::{Deserialize, Serialize};
+use serde_with::skip_serializing_none;
 
 use super::PastFacts;
 use crate::{
@@ -11,6 +12,11 @@ use crate::{
     signal::{Mono, Now, Server},
 };
 
+#[skip_serializing_none]
+#[serde_with::apply(
+    Vec => #[serde(default, skip_serializing_if = "Vec::is_empty")],
+    bool => #[serde(default, skip_serializing_if = "std::ops::Not::not")],
+)]
 // The flags are independent of each other.
 #[expect(clippy::struct_excessive_bools)]
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -23,43 +29,34 @@ pub struct TargetFacts {
     #[serde(rename = "verdict")]
     pub health: TargetHealth,
     /// Whether the node reports that it is catching up.
+    #[serde_with(skip_apply)]
     pub syncing: bool,
     /// When its head last rose, or when it was first seen.
     pub head_risen_at: Mono,
-    #[serde(default, skip_serializing_if = "SyncFacts::is_head")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub sync: SyncFacts,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pace: Option<Pace>,
-    #[serde(default, skip_serializing_if = "Start::is_done")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub start: Start,
     /// Time since its containers started (milliseconds, API server's clock); `None` if none runs.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running_for: Option<u64>,
     /// Whether its port accepts connections, and has not answered once since the problem began.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hung: bool,
     /// Whether it does not answer and is not ready either, so that the fault is not in Mainstay's network.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub down: bool,
     /// Whether it is ready and drops connections, and nothing shows that its process is the reason.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub cut_off: bool,
     /// Whether this pod has not been seen healthy once, or its head has never risen.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub never_healthy: bool,
     /// Whether the last restart of its replica has ended as a failure.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restart_has_failed: bool,
     /// Whether its restart only ends its connections to a former upstream, and so is no attempt to repair it.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub only_reconnects: bool,
     /// Whether its process has worked, and its restart is cheap enough to be due sooner than the preset's rules say.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_short_wait: bool,
-    #[serde(default, skip_serializing_if = "PastFacts::is_empty")]
+    #[serde(default, skip_serializing_if = "is_default")]
     pub past: PastFacts,
     /// The remediations (uids) whose concurrency lock it does not wait for.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub outranks: Vec<String>,
     /// When it was first seen with this uid.
     pub first_seen: Mono,
@@ -68,72 +65,58 @@ pub struct TargetFacts {
     /// When that health began. Steps since then belong to this incident, however long the health lasted.
     pub healthy_since: Mono,
     /// Whether this pod is the result of a restart that is still being verified.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub awaits_verification: bool,
     /// Whether its replica has ever shown a signing key. Only for policies with `move`, `resync` or `job`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_signed: bool,
     /// Where it then has its signing state, if a resync can leave that as it is.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signing_state: Option<mainstay_resources::SigningState>,
     /// If its failover would be a part of a rollout.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rollout_switch: Option<Box<mainstay_resources::RolloutSwitch>>,
     /// Why it may have one that it has not shown. Only for the same policies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_key: Option<String>,
     /// Why a pod that signs must not run beside its replacement. Only for policies with `move` or `standby`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overlap_risk: Option<String>,
     /// What a removal of the pod would drop without the consent of its policy.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ephemeral_data: Option<Box<EphemeralData>>,
     /// What its log shows, if a restart cannot repair that.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub logged_fault: Option<String>,
     /// What shows that its slashing protection refuses to sign.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub refusal_to_sign: Option<String>,
     /// Why the restart of this sequencer would do harm, or nothing.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart_obstacle: Option<String>,
     /// For a member of a quorum, unless it is known to take no part.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quorum: Option<QuorumFacts>,
     /// How it has failed since its release changed.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bad_release: Option<String>,
     /// Whether the step was requested manually, so that the mode does not matter.
+    #[serde_with(skip_apply)]
     pub by_hand: bool,
     /// What stopped the last attempt after its guards had let it pass, if an operator may have to act: a disruption budget,
     /// a full ledger, or a refusal of the API server.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<String>,
     /// The partner that is at fault if this target fails.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dependency: Option<Dependency>,
     /// The proposal, its own or that of a validator that needs it, that its restart should wait for.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub duty: Option<Blocked>,
     /// What shows that something else sets the replicas of a relayer and its standby.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replicas_reset: Option<String>,
     /// Whether the last failover of a relayer has failed.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub follows_failed_standby: bool,
     /// The steps whose last attempt was withdrawn a short time ago.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub withdrawn: Vec<(Step, Blocked)>,
     /// The steps that are due whatever its health, the gentlest first.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub triggers: Vec<Trigger>,
     #[serde(default, skip_serializing_if = "OutageFacts::is_empty")]
     pub outage: OutageFacts,
     /// Whether the rivals have the same priority, so that no policy acts.
+    #[serde_with(skip_apply)]
     pub contested: bool,
     /// Other policies (`namespace/name`) that act on the pod and keep this one from it.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub rivals: Vec<String>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl TargetFacts {
@@ -183,12 +166,6 @@ pub enum Start {
     NoPodHasAnswered,
 }
 
-impl Start {
-    fn is_done(&self) -> bool {
-        *self == Self::Done
-    }
-}
-
 /// What shows the progress of a sync, beside the head.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -200,12 +177,6 @@ pub enum SyncFacts {
     MovedAt(Mono),
     /// Not even the head: the node has no block yet and reports no such number.
     Nothing,
-}
-
-impl SyncFacts {
-    pub(super) fn is_head(&self) -> bool {
-        *self == Self::Head
-    }
 }
 
 /// How a node's head moves compared with the network's, where that changes what counts as progress.
