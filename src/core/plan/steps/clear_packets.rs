@@ -1,9 +1,8 @@
 //! `clearPackets` asks Hermes to relay the packets whose events it has missed.
 
 use mainstay_resources::Action;
-use serde_json::json;
 
-use super::{Situation, StepSpec, Words, request};
+use super::{Situation, StepSpec, Timing, Words, request, write_step};
 use crate::{policy::reads_ibc, signal::Signal, snapshot::TargetSnapshot};
 
 /// A packet and its acknowledgement take a few blocks of each chain (milliseconds).
@@ -28,12 +27,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let action = policy.escalation.clear_packets.as_ref().map(|_| request::action(WITHIN))?;
         Some(Action { clear_packets: Some(action), ..Action::default() })
     },
-    timing: |action| action.clear_packets.as_ref().map(request::timing),
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.clear_packets {
-            remediation["clearPackets"] = json!(step);
-        }
-    },
+    timing: |action| action.clear_packets.as_ref().map(|of| Timing::within(of.within)),
+    write_settings: |steps, remediation| write_step(remediation, "clearPackets", steps.clear_packets.as_ref()),
     explain: |escalation| {
         let line = "clearPackets: when a rule on the backlog breaches, ask Hermes to relay what it has missed";
         escalation.clear_packets.iter().map(|_| line.into()).collect()

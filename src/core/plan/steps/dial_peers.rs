@@ -2,9 +2,8 @@
 //! a sentry whose pod was replaced (`p2p/switch.go`, 0.38).
 
 use mainstay_resources::Action;
-use serde_json::json;
 
-use super::{Situation, StepSpec, Words, request};
+use super::{Situation, StepSpec, Timing, Words, request, write_step};
 use crate::{cause::Cause, policy::DialPeersStep, signal::Signal, snapshot::TargetSnapshot};
 
 /// A connection takes a second, and the blocks that the node has missed a few more (milliseconds).
@@ -30,12 +29,8 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let action = policy.escalation.dial_peers.as_ref().map(|_| request::action(WITHIN))?;
         Some(Action { dial_peers: Some(action), ..Action::default() })
     },
-    timing: |action| action.dial_peers.as_ref().map(request::timing),
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.dial_peers {
-            remediation["dialPeers"] = json!(step);
-        }
-    },
+    timing: |action| action.dial_peers.as_ref().map(|of| Timing::within(of.within)),
+    write_settings: |steps, remediation| write_step(remediation, "dialPeers", steps.dial_peers.as_ref()),
     explain: |escalation| {
         let line = |step: &DialPeersStep| {
             format!("dialPeers: without peers or blocks, dial the healthy pods of policy {}", step.from)
@@ -71,6 +66,8 @@ const fn may_lack_blocks(cause: Cause) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
     use crate::incident::testing::{Answer, Bench};
 

@@ -66,7 +66,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         };
         Some(Action { failover: Some(failover), ..Action::default() })
     },
-    timing: |action| action.failover.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: 0 }),
+    timing: |action| action.failover.as_ref().map(|of| Timing::within(of.within)),
     verification: Verification::Handover,
     is_slow: true,
     describe: |action| {

@@ -1,11 +1,11 @@
 //! `grow` enlarges the volume that holds the chain. That costs money and cannot be undone, so it has a declared limit.
 
 use mainstay_resources::{Action, ClaimRef, GrowAction, Phase, Size, reported::Cause};
-use serde_json::json;
 
 use super::{
     Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{self, Obstacle, impossible, waits},
+    write_step,
 };
 use crate::{
     plan::Guard,
@@ -66,17 +66,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let evidence = |target: &TargetSnapshot| Some((find_shortage(situation, step, target)?, ()));
         situation.plan_due(Step::Grow, evidence, |target, ()| plan_growth(situation, step, target))
     }),
-    timing: |action| action.grow.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: 0 }),
+    timing: |action| action.grow.as_ref().map(|of| Timing::within(of.within)),
     stages: 2,
     describe: |action| {
         let GrowAction { claim, from, to, .. } = action.grow.as_ref()?;
         Some(format!("claim {} grows from {from} to {to}, which cannot be undone", claim.name))
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.grow {
-            remediation["grow"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "grow", steps.grow.as_ref()),
     explain: |escalation| {
         let Some(GrowStep { max, above, full_within, by, cooldown, .. }) = &escalation.grow else {
             return Vec::new();

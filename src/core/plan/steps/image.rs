@@ -2,7 +2,7 @@
 
 use mainstay_resources::{Duration, ImageAction, Phase};
 
-use super::{Class, Situation, Step, StepSpec, Timing};
+use super::{Class, Situation, Step, StepSpec};
 use crate::{plan::Guard, policy::Policy, snapshot::TargetSnapshot};
 
 pub(super) const SWITCH: StepSpec = StepSpec {
@@ -40,10 +40,6 @@ impl Change {
         let Self { release, template, from, to } = self;
         ImageAction { release, template, from, to, within, clear: Duration::from_millis(policy.clear_for()) }
     }
-}
-
-pub(super) fn timing(action: &ImageAction) -> Timing {
-    Timing { within: action.within.as_millis(), clear: action.clear.as_millis() }
 }
 
 impl Situation<'_> {

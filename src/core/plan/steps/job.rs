@@ -47,9 +47,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
         };
         Some(Action { job: Some(job), ..Action::default() })
     },
-    timing: |action| {
-        action.job.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.job.as_ref().map(|of| Timing::new(of.within, of.clear)),
     verification: Verification::Work { failure: RemediationReason::JobFailed },
     is_slow: true,
     describe: |action| {

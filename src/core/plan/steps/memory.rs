@@ -1,11 +1,11 @@
 //! `memory` raises the limit of a running pod. The template stays as it is, so each later pod gets the same change.
 
 use mainstay_resources::{Action, Duration, MemoryAction, NodeRemediation, Phase, Size};
-use serde_json::json;
 
 use super::{
     Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{self, Obstacle, impossible},
+    write_step,
 };
 use crate::{
     plan::Guard,
@@ -46,17 +46,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let evidence = |target: &TargetSnapshot| find_shortage(situation, target);
         situation.plan_due(Step::Memory, evidence, |target, known| plan_limit(situation, step, target, known))
     }),
-    timing: |action| action.memory.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: 0 }),
+    timing: |action| action.memory.as_ref().map(|of| Timing::within(of.within)),
     stages: 2,
     describe: |action| {
         let MemoryAction { container, from, to, .. } = action.memory.as_ref()?;
         Some(format!("the memory limit of container {container} rises from {from} to {to}"))
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.memory {
-            remediation["memory"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "memory", steps.memory.as_ref()),
     explain: |escalation| {
         let line = |MemoryStep { max, by, .. }: &MemoryStep| {
             format!("memory: after two memory kills in an hour, raise the limit by {by}, up to {max}")

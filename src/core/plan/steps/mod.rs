@@ -33,6 +33,7 @@ use crate::{
 };
 
 pub use plan::{Right, acted_at, changed_at, recovers};
+use spec::write_step;
 pub use spec::{About, Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
 pub(crate) use trigger_facts::{HealthyNode, PodDetails, TriggerFacts, Voter};
 

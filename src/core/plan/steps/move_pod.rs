@@ -4,11 +4,11 @@
 use std::collections::BTreeSet;
 
 use mainstay_resources::{Action, Duration, MoveAction, RestartMethod};
-use serde_json::json;
 
 use super::{
     Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{self, Obstacle, impossible, waits},
+    write_step,
 };
 use crate::{
     health::HealthState,
@@ -66,9 +66,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     is_planned: true,
     moves_the_work: true,
     replaces_the_pod: true,
-    timing: |action| {
-        action.r#move.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.r#move.as_ref().map(|of| Timing::new(of.within, of.clear)),
     stages: 2,
     describe: |action| {
         let MoveAction { node, method, .. } = action.r#move.as_ref()?;
@@ -77,11 +75,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             RestartMethod::Delete => format!("the pod is deleted from node {node}, by force if it does not end"),
         })
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.r#move {
-            remediation["move"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "move", steps.r#move.as_ref()),
     explain: |escalation| {
         let Some(MoveStep { after, within }) = escalation.r#move else { return Vec::new() };
         vec![

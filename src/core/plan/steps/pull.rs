@@ -52,7 +52,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             Ok(Action { pull: Some(pull), ..Action::default() })
         })
     }),
-    timing: |action| action.pull.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: 0 }),
+    timing: |action| action.pull.as_ref().map(|of| Timing::within(of.within)),
     verification: Verification::Effect {
         success: RemediationReason::Pulled,
         message: |pod| format!("the machine of {pod} has the image"),

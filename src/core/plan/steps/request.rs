@@ -2,7 +2,7 @@
 
 use mainstay_resources::{Duration, RequestAction, reported::RemediationReason};
 
-use super::{Class, StepLimits, StepSpec, Timing, Verification};
+use super::{Class, StepLimits, StepSpec, Verification};
 use crate::{
     health::Finding,
     plan::{Guard, guards::start, ledger},
@@ -43,10 +43,6 @@ pub(super) const fn limits(within: u64) -> StepLimits {
 
 pub(super) const fn action(within: u64) -> RequestAction {
     RequestAction { within: Duration::from_millis(within) }
-}
-
-pub(super) fn timing(action: &RequestAction) -> Timing {
-    Timing { within: action.within.as_millis(), clear: 0 }
 }
 
 /// The findings that still breach, warnings too. None if the process could not answer a request, or must stay as it is.

@@ -78,9 +78,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             ..Action::default()
         })
     },
-    timing: |action| {
-        action.restart.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.restart.as_ref().map(|of| Timing::new(of.within, of.clear)),
     describe: |action| {
         let RestartAction { method, container, within, .. } = action.restart.as_ref()?;
         let how = container

@@ -7,11 +7,11 @@ mod proof;
 mod source;
 
 use mainstay_resources::{Action, Duration, Phase, RESET, ResyncAction, policy::Role};
-use serde_json::json;
 
 use super::{
     Due, Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{self, Obstacle, impossible, waits},
+    write_step,
 };
 use crate::{
     health::HealthState,
@@ -89,17 +89,11 @@ pub(super) const SPEC: StepSpec = StepSpec {
     }),
     is_planned: true,
     replaces_the_pod: true,
-    timing: |action| {
-        action.resync.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.resync.as_ref().map(|of| Timing::new(of.within, of.clear)),
     stages: STAGES,
     is_slow: true,
     describe,
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.resync {
-            remediation["resync"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "resync", steps.resync.as_ref()),
     explain: |escalation| {
         let Some(step) = &escalation.resync else { return Vec::new() };
         let sources: Vec<_> = step.from.iter().map(|of| of.prepare.as_deref().unwrap_or("a snapshot")).collect();

@@ -4,7 +4,7 @@
 use mainstay_resources::{Action, ImageAction};
 
 use super::{
-    Right, Situation, Step, StepLimits, StepSpec, Words,
+    Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
     image::{self, Change},
     plan,
     rollout::would_discard_work,
@@ -48,7 +48,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
             Ok(Action { rollback: Some(change.into_action(step.within, policy)), ..Action::default() })
         })
     }),
-    timing: |action| action.rollback.as_ref().map(image::timing),
+    timing: |action| action.rollback.as_ref().map(|of| Timing::new(of.within, of.clear)),
     describe: |action| {
         let ImageAction { from, to, .. } = action.rollback.as_ref()?;
         Some(format!("the image changes back from {from} to {to}"))

@@ -1,11 +1,11 @@
 //! `rollout` removes the next outdated pod of a `StatefulSet` under `OnDelete`. `fleet/rollouts.rs` says which that is.
 
 use mainstay_resources::{Action, Duration, RestartMethod, RolloutAction};
-use serde_json::json;
 
 use super::{
     Situation, Step, StepLimits, StepSpec, Timing, Words,
     plan::{Obstacle, waits},
+    write_step,
 };
 use crate::{
     health::HealthState,
@@ -77,19 +77,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
     is_slow: true,
     replaces_the_pod: true,
     recovers: false,
-    timing: |action| {
-        action.rollout.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.rollout.as_ref().map(|of| Timing::new(of.within, of.clear)),
     describe: |action| {
         let RolloutAction { revision, from, to, .. } = action.rollout.as_ref()?;
         let image = if from == to { String::new() } else { format!(", with {to} instead of {from}") };
         Some(format!("the pod is replaced by one of revision {revision}{image}"))
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.rollout {
-            remediation["rollout"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "rollout", steps.rollout.as_ref()),
     explain: |escalation| {
         let Some(RolloutStep { soak, within, .. }) = &escalation.rollout else { return Vec::new() };
         vec![

@@ -54,7 +54,7 @@ pub(super) const REROUTE: StepSpec = StepSpec {
         _ => matches!(guard, Guard::Rotation | Guard::Exhausted),
     },
     action: |policy, _, _| Some(Action { reroute: Some(action(policy)?), ..Action::default() }),
-    timing: |action| action.reroute.as_ref().map(timing),
+    timing: |action| action.reroute.as_ref().map(|of| Timing::within(of.within)),
     verification: Verification::Effect {
         success: RemediationReason::OutOfRotation,
         message: |pod| format!("no Service sends new connections to {pod}"),
@@ -94,7 +94,7 @@ pub(super) const REJOIN: StepSpec = StepSpec {
     ],
     limits: |escalation| escalation.reroute.as_ref().map(|_| StepLimits::within(ENDPOINTS)),
     action: |policy, _, _| Some(Action { rejoin: Some(action(policy)?), ..Action::default() }),
-    timing: |action| action.rejoin.as_ref().map(timing),
+    timing: |action| action.rejoin.as_ref().map(|of| Timing::within(of.within)),
     verification: Verification::Effect {
         success: RemediationReason::InRotation,
         message: |pod| format!("its Services send new connections to {pod}"),
@@ -110,10 +110,6 @@ fn is_left(facts: &Facts<'_>, record: &SlotRecord) -> bool {
 
 fn action(policy: &Policy) -> Option<RotationAction> {
     policy.escalation.reroute.as_ref().map(|_| RotationAction { within: Duration::from_millis(ENDPOINTS) })
-}
-
-pub(super) fn timing(action: &RotationAction) -> Timing {
-    Timing { within: action.within.as_millis(), clear: 0 }
 }
 
 fn write_settings(escalation: &Escalation, remediation: &mut Value) {

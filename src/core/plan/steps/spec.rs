@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
-use mainstay_resources::{Action, NodeRemediation, SeatStep, SlotRecord, reported::RemediationReason};
-use serde_json::Value;
+use mainstay_resources::{Action, Duration, NodeRemediation, SeatStep, SlotRecord, reported::RemediationReason};
+use serde::Serialize;
+use serde_json::{Value, json};
 
 use super::{Step, TriggerFacts};
 use crate::{
@@ -179,6 +180,24 @@ impl StepLimits {
     /// Without a limit on attempts and without a cooldown.
     pub(super) const fn within(within: u64) -> Self {
         Self { within, attempts: u32::MAX, cooldown: 0, backoff_factor: 1, backoff_max: 0 }
+    }
+}
+
+impl Timing {
+    pub(super) const fn new(within: Duration, clear: Duration) -> Self {
+        Self { within: within.as_millis(), clear: clear.as_millis() }
+    }
+
+    /// For a step that does not wait for lasting health.
+    pub(super) const fn within(within: Duration) -> Self {
+        Self { within: within.as_millis(), clear: 0 }
+    }
+}
+
+/// For a step whose settings have the form that they have in a manifest.
+pub(super) fn write_step(remediation: &mut Value, name: &str, settings: Option<&impl Serialize>) {
+    if let Some(settings) = settings {
+        remediation[name] = json!(settings);
     }
 }
 

@@ -5,9 +5,8 @@
 use std::sync::Arc;
 
 use mainstay_resources::{Action, Duration, NodeRemediation, Phase, StandbyAction, policy::Standby};
-use serde_json::json;
 
-use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words};
+use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words, write_step};
 use crate::{
     health::{Finding, HealthState},
     plan::{
@@ -75,19 +74,13 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let standby = StandbyAction { kind: step.kind, from: from.into(), to: to.into(), within, clear };
         Some(Action { standby: Some(standby), ..Action::default() })
     },
-    timing: |action| {
-        action.standby.as_ref().map(|of| Timing { within: of.within.as_millis(), clear: of.clear.as_millis() })
-    },
+    timing: |action| action.standby.as_ref().map(|of| Timing::new(of.within, of.clear)),
     stages: 2,
     describe: |action| {
         let StandbyAction { kind, from, to, .. } = action.standby.as_ref()?;
         Some(format!("{kind:?} {from} is scaled to zero, and then {to} to one"))
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.standby {
-            remediation["standby"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "standby", steps.standby.as_ref()),
     explain: |escalation| {
         let Some(Standby { kind, primary, secondary, return_after }) = &escalation.standby else {
             return Vec::new();

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use mainstay_resources::{Action, Duration, RotationAction, reported::RemediationReason};
 use serde_json::json;
 
-use super::{Class, Due, Situation, Step, StepLimits, StepSpec, Verification, Words, rotation::timing};
+use super::{Class, Due, Situation, Step, StepLimits, StepSpec, Timing, Verification, Words};
 use crate::{
     health::HealthState,
     plan::{ENDPOINTS, Facts, Guard, current_record, guards::rotation, ledger},
@@ -46,13 +46,11 @@ pub(super) const SPEC: StepSpec = StepSpec {
     limits: |escalation| escalation.switch_upstream.as_ref().map(|_| StepLimits::within(ENDPOINTS)),
     trigger: Some(|situation| choose_upstream(situation).into_iter().collect()),
     action: |policy, _, _| {
+        policy.escalation.switch_upstream.as_ref()?;
         let action = RotationAction { within: Duration::from_millis(ENDPOINTS) };
-        Some(Action {
-            switch_upstream: Some(policy.escalation.switch_upstream.as_ref().map(|_| action)?),
-            ..Action::default()
-        })
+        Some(Action { switch_upstream: Some(action), ..Action::default() })
     },
-    timing: |action| action.switch_upstream.as_ref().map(timing),
+    timing: |action| action.switch_upstream.as_ref().map(|of| Timing::within(of.within)),
     stages: 2,
     verification: Verification::Effect {
         success: RemediationReason::Serving,

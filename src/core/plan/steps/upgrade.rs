@@ -2,12 +2,12 @@
 //! its volumes and its uid. The template stays as it is, so each later pod gets the same change.
 
 use mainstay_resources::{Action, ImageAction};
-use serde_json::json;
 
 use super::{
-    Right, Situation, Step, StepLimits, StepSpec, Voter, Words,
+    Right, Situation, Step, StepLimits, StepSpec, Timing, Voter, Words,
     image::{self, Change},
     plan::{self, Obstacle, impossible, waits},
+    write_step,
 };
 use crate::{plan::Guard, pod::PullState, policy::UpgradeStep, snapshot::TargetSnapshot};
 
@@ -33,16 +33,12 @@ pub(super) const SPEC: StepSpec = StepSpec {
         let evidence = |target: &TargetSnapshot| find_change(situation, target);
         situation.plan_due(Step::Upgrade, evidence, |target, change| plan_switch(situation, step, target, change))
     }),
-    timing: |action| action.upgrade.as_ref().map(image::timing),
+    timing: |action| action.upgrade.as_ref().map(|of| Timing::new(of.within, of.clear)),
     describe: |action| {
         let ImageAction { release, from, to, .. } = action.upgrade.as_ref()?;
         Some(format!("the image changes from {from} to {to}, for upgrade {release}"))
     },
-    write_settings: |escalation, remediation| {
-        if let Some(step) = &escalation.upgrade {
-            remediation["upgrade"] = json!(step);
-        }
-    },
+    write_settings: |steps, remediation| write_step(remediation, "upgrade", steps.upgrade.as_ref()),
     explain: |escalation| {
         let Some(UpgradeStep { hold_back, within, .. }) = &escalation.upgrade else { return Vec::new() };
         let held = hold_back.then(|| "  one full node or standby waits until the others have passed".to_owned());
