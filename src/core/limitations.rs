@@ -63,6 +63,12 @@ pub struct Cluster<'a> {
     pub now: Mono,
 }
 
+impl Cluster<'_> {
+    fn targets(&self) -> &[TargetSnapshot] {
+        &self.decisions.snapshot().targets
+    }
+}
+
 /// The gravest first. Without `network` or `cluster`, what they would show is left out.
 pub fn limitations(
     policy: &Policy,
@@ -230,7 +236,7 @@ fn steps(policy: &Policy, network: Option<&NetworkPlan>, cluster: Option<&Cluste
 }
 
 fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
-    let targets = &cluster.decisions.snapshot().targets;
+    let targets = cluster.targets();
     if targets.is_empty() {
         return add(NoPods, "spec.selector", "it selects no pod");
     }
@@ -326,7 +332,7 @@ fn standing_obstacle(
         ]
     } else {
         // The requests of a single pod have nowhere else to go.
-        policy.escalation.reroute.filter(|_| cluster.decisions.snapshot().targets.len() > 1)?;
+        policy.escalation.reroute.filter(|_| cluster.targets().len() > 1)?;
         pod.rotation.since = u64::MAX;
         // A pod that fails gets its label when it has recovered.
         if pod.rotation.place == Place::Out || (policy.escalation.reroute?.add_label && !pod.ignored) {

@@ -15,7 +15,7 @@ pub fn list_protection(
     cluster: Option<&Cluster<'_>>,
     has_group: bool,
 ) -> Vec<Protection> {
-    let pod = cluster.and_then(|cluster| cluster.decisions.snapshot().targets.first());
+    let pod = cluster.and_then(|cluster| cluster.targets().first());
     let setup = pod.map(|target| &target.pod.details.setup);
     let has_group_step = policy.escalation.failover.is_some();
     let has_remote_keys =
@@ -75,7 +75,7 @@ fn find_missing_part(
         }
         Step::Failover if !has_group => "create the FailoverGroup that the step failover names",
         Step::Standby if is_missing => "add a second workload without pods, and name both in the step standby",
-        Step::Reroute if cluster.is_some_and(|cluster| cluster.decisions.snapshot().targets.len() == 1) => {
+        Step::Reroute if cluster.is_some_and(|cluster| cluster.targets().len() == 1) => {
             "run a second pod, so that requests can be re-routed"
         }
         _ if !policy.mode.acts() => "write mode: Enforce",
@@ -109,14 +109,7 @@ fn allows_some(
         }
         (Guarded, Step::Restart, "spec.selector") | (NoRerouting, Step::Reroute, _) => {
             let cluster = cluster?;
-            Some(
-                cluster
-                    .decisions
-                    .snapshot()
-                    .targets
-                    .iter()
-                    .any(|target| standing_obstacle(policy, cluster, target, step).is_none()),
-            )
+            Some(cluster.targets().iter().any(|target| standing_obstacle(policy, cluster, target, step).is_none()))
         }
         (Guarded, Step::Restart, "spec.remediation.restart") => Some(cluster?.eviction_obstacle?.exempts_unready),
 

@@ -31,7 +31,7 @@ pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
             format!("not possible for {pod}: it needs a StatefulSet with updateStrategy: {{type: OnDelete}}");
         add(ConditionReason::Guarded, "spec.remediation.rollout", &why);
     }
-    let targets = &cluster.decisions.snapshot().targets;
+    let targets = cluster.targets();
     if let Some((pod, why)) = targets.iter().find_map(|of| Some((&of.pod.name, of.facts.overlap_risk.as_ref()?))) {
         let field = if steps.standby.is_some() { "spec.remediation.standby" } else { "spec.remediation.move" };
         add(ConditionReason::Guarded, field, &format!("not possible for {pod}, because {why}"));

@@ -200,7 +200,7 @@ impl<'a> Census<'a> {
     fn is_free(&self, target: &TargetSnapshot) -> bool {
         target.facts.health.kind == HealthState::Healthy
             && !self.locked.contains(&target.facts.slot)
-            && !is_leaving(&target.live)
+            && target.live.pod.present().is_some_and(|pod| !pod.terminating)
     }
 
     /// Whether the policy has only just taken a target out of rotation, and whether it recovered after that and has been
@@ -251,13 +251,6 @@ fn has_failed_restart(snapshot: &PolicySnapshot, ledger: &NetworkLedgerSpec, now
             let record = ledger::record(ledger, &policy.id.uid, &facts.slot, !policy.mode.acts());
             ledger::in_this_incident(record, facts.long_health(policy, now), now.server).restarts > 0
         })
-}
-
-fn is_leaving(live: &Live) -> bool {
-    match &live.pod {
-        PodFacts::Present(pod) => pod.terminating,
-        PodFacts::Gone => true,
-    }
 }
 
 impl TargetSnapshot {

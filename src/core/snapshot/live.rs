@@ -58,11 +58,16 @@ pub enum PodFacts {
 }
 
 impl PodFacts {
+    pub(crate) const fn present(&self) -> Option<&PodPresent> {
+        if let Self::Present(pod) = self { Some(pod) } else { None }
+    }
+
     pub fn place(&self) -> Place {
-        match self {
-            Self::Gone => Place::Nowhere,
-            Self::Present(pod) => pod.rotation.place,
-        }
+        self.present().map_or(Place::Nowhere, |pod| pod.rotation.place)
+    }
+
+    pub(crate) fn is_in_crash_loop(&self) -> bool {
+        self.present().is_some_and(|pod| pod.crash_loop)
     }
 }
 

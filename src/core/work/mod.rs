@@ -128,10 +128,7 @@ impl RoleWork {
             Self::Node if observed.sequencing.is_sequencer() => {
                 observed.failed_poll.or_else(|| sequencer::find_missing_blocks(observed))
             }
-            Self::Node => observed
-                .failed_poll
-                .or_else(|| observed.find_old_head())
-                .or_else(|| observed.find_unconfirmed_stall()),
+            Self::Node => validator::judge_by_polls(observed).or_else(|| observed.find_unconfirmed_stall()),
             Self::Signer(counted) => signer::find_lost_work(observed).or(counted.miss),
             Self::Sequencer => sequencer::find_missing_blocks(observed),
             Self::Validator(validator) => validator.find_lost_work(observed),

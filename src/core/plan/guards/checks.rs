@@ -61,9 +61,7 @@ pub(crate) fn paused(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn never_touched(facts: &Facts<'_>) -> Option<Blocked> {
-    let PodFacts::Present(pod) = &facts.live.pod else {
-        return None;
-    };
+    let pod = facts.live.pod.present()?;
     if pod.ignored {
         Blocked::because("the pod opted out with mainstay.dev/ignore: remove that to allow steps")
     } else if pod.protected {
@@ -103,12 +101,8 @@ pub(crate) fn node_unfit(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 pub(crate) fn crash_loop(facts: &Facts<'_>) -> Option<Blocked> {
-    match &facts.live.pod {
-        PodFacts::Present(pod) if pod.crash_loop => {
-            Blocked::because("the kubelet restarts its container again and again already")
-        }
-        PodFacts::Present(_) | PodFacts::Gone => None,
-    }
+    Blocked::because("the kubelet restarts its container again and again already")
+        .filter(|_| facts.live.pod.is_in_crash_loop())
 }
 
 /// A restart does not help against these causes, and makes some worse: with a full disk the node does not start again; the

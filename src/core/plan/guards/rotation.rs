@@ -11,7 +11,7 @@ use crate::{
     plan::{Facts, Step, escalation::current_record, ledger},
     pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::Mono,
-    snapshot::{Blocked, PodFacts, PodPresent},
+    snapshot::Blocked,
     work::RECOVERY,
 };
 
@@ -161,10 +161,7 @@ pub(crate) fn is_well(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 fn rotation_of<'a>(facts: &'a Facts<'_>) -> Option<&'a Rotation> {
-    match &facts.live.pod {
-        PodFacts::Gone => None,
-        PodFacts::Present(PodPresent { rotation, .. }) => Some(rotation),
-    }
+    facts.live.pod.present().map(|pod| &pod.rotation)
 }
 
 impl Rotation {

@@ -3,12 +3,11 @@
 use crate::{
     plan::{Facts, escalation},
     signal::{Signal, words::span},
-    snapshot::{Blocked, PodFacts, Start},
+    snapshot::{Blocked, Start},
 };
 
 pub(crate) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {
-    let PodFacts::Present(pod) = &facts.live.pod else { return None };
-    warms_up(facts, pod.age, "the pod is new")
+    warms_up(facts, facts.live.pod.present()?.age, "the pod is new")
 }
 
 /// Counts from the end of the init containers, and again after a crash.
@@ -33,8 +32,7 @@ pub(crate) fn never_answered(facts: &Facts<'_>) -> Option<Blocked> {
 
 /// An init container that crashes again and again may need the job.
 pub(crate) fn pod_is_pending(facts: &Facts<'_>) -> Option<Blocked> {
-    let crashes = matches!(&facts.live.pod, PodFacts::Present(pod) if pod.crash_loop);
-    if facts.target.start != Start::Pending || crashes || facts.target.by_hand {
+    if facts.target.start != Start::Pending || facts.live.pod.is_in_crash_loop() || facts.target.by_hand {
         return None;
     }
     Blocked::because("the pod waits for a machine, an image or its init containers: see `kubectl describe pod`")

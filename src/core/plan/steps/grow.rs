@@ -1,6 +1,6 @@
 //! `grow` enlarges the volume that holds the chain. That costs money and cannot be undone, so it has a declared limit.
 
-use mainstay_resources::{Action, ClaimRef, GrowAction, Phase, Size, reported::Cause};
+use mainstay_resources::{Action, ClaimRef, GrowAction, Size, reported::Cause};
 
 use super::{
     Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
@@ -88,7 +88,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
 fn find_shortage(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapshot) -> Option<String> {
     let facts = situation.repair_facts(target);
     if let Some(found) = situation.diagnose(target).filter(|found| found.cause == Cause::DiskFull)
-        && (facts.disk_used.is_none_or(|used| used >= NEARLY_FULL) || is_under_way(situation, target))
+        && (facts.disk_used.is_none_or(|used| used >= NEARLY_FULL) || situation.is_under_way(target, Step::Grow))
     {
         return Some(found.evidence);
     }
@@ -99,10 +99,6 @@ fn find_shortage(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnap
         return Some(share);
     }
     facts.disk_full_in.filter(is_soon).map(|arrival| format!("{share}, and it is full {arrival}"))
-}
-
-fn is_under_way(situation: &Situation<'_>, target: &TargetSnapshot) -> bool {
-    situation.entries_of(target, Step::Grow).any(|entry| entry.phase() == Phase::Verifying)
 }
 
 fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapshot) -> Result<Action, Obstacle> {
@@ -133,7 +129,7 @@ fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapsh
 /// Some drivers enlarge a file system only when a pod mounts it.
 pub(super) fn find_pending_file_system(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
     let claim = situation.inspected(target, |inspection| &inspection.claim).ok()?;
-    let since = claim.file_system_pending_since.filter(|_| is_under_way(situation, target))?;
+    let since = claim.file_system_pending_since.filter(|_| situation.is_under_way(target, Step::Grow))?;
     // The restart of a container alone unmounts nothing.
     let is_due = target.facts.ephemeral_data.is_none()
         && situation.now.server.since(since) >= ONLINE_WITHIN

@@ -7,6 +7,7 @@ use mainstay_resources::{Action, NodeRemediation, Phase, reported::RemediationRe
 use super::{Class, Due, Situation, Step, StepSpec, Verification};
 use crate::{
     plan::{Facts, Guard, ledger},
+    policy::Policy,
     signal::Server,
     snapshot::{Blocked, Inspection, Plan, TargetSnapshot},
 };
@@ -131,8 +132,7 @@ impl<'a> Situation<'a> {
     ) -> Vec<Due> {
         let due = self.snapshot.targets.iter().enumerate().filter_map(|(index, target)| {
             let (evidence, found) = evidence(target)?;
-            let is_under_way = self.entries_of(target, step).any(|entry| entry.phase() == Phase::Verifying);
-            let plan = if is_under_way {
+            let plan = if self.is_under_way(target, step) {
                 waits(format!("the step {} is under way", step.name()))
             } else {
                 plan(target, found)
@@ -166,14 +166,24 @@ impl<'a> Situation<'a> {
         }
     }
 
+    /// The remediations of a policy with this step.
+    pub(super) fn entries_with(&self, policy: &Policy, step: Step) -> impl Iterator<Item = &'a NodeRemediation> {
+        let entries = self.journal.iter().map(Arc::as_ref);
+        entries.filter(move |entry| entry.serves(&policy.id) && Step::of(&entry.spec.action) == step)
+    }
+
     /// The remediations of the target's replica with this step.
     pub(super) fn entries_of(
         &self,
         target: &TargetSnapshot,
         step: Step,
     ) -> impl Iterator<Item = &'a NodeRemediation> {
-        let entries = self.journal.iter().map(Arc::as_ref).filter(|entry| entry.serves(&self.snapshot.policy.id));
-        entries.filter(move |of| of.spec.target.slot == target.facts.slot && Step::of(&of.spec.action) == step)
+        self.entries_with(&self.snapshot.policy, step).filter(move |of| of.spec.target.slot == target.facts.slot)
+    }
+
+    /// Whether one of them is being verified.
+    pub(super) fn is_under_way(&self, target: &TargetSnapshot, step: Step) -> bool {
+        self.entries_of(target, step).any(|entry| entry.phase() == Phase::Verifying)
     }
 
     /// The last of them that was taken, and when.

@@ -6,7 +6,7 @@ mod in_vain;
 mod proof;
 mod source;
 
-use mainstay_resources::{Action, Duration, Phase, RESET, ResyncAction, policy::Role};
+use mainstay_resources::{Action, Duration, RESET, ResyncAction, policy::Role};
 
 use super::{
     Due, Right, Situation, Step, StepLimits, StepSpec, Timing, Words,
@@ -109,6 +109,10 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..StepSpec::BASE
 };
 
+fn list_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a TargetSnapshot> {
+    situation.snapshot.targets.iter().filter(|other| other.facts.slot != target.facts.slot).collect()
+}
+
 fn describe(action: &Action) -> Option<String> {
     let ResyncAction { prepare, snapshot, keep_old, .. } = action.resync.as_ref()?;
     Some(match (prepare.as_deref(), snapshot) {
@@ -157,7 +161,7 @@ fn plan_resync(
 /// An hour or a new process may come between the decision and the change that gives up the data, so the proof has to last.
 fn confirm_if_under_way(situation: &Situation<'_>, step: &ResyncStep, due: Due) -> Option<Due> {
     let target = &situation.snapshot.targets[due.target];
-    if !situation.entries_of(target, Step::Resync).any(|entry| entry.phase() == Phase::Verifying) {
+    if !situation.is_under_way(target, Step::Resync) {
         return Some(due);
     }
     let (_, found) = cause::find(situation, step, target)?;

@@ -81,15 +81,13 @@ fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(St
         return Some(("it has its former image".into(), made));
     }
     let (current, revision) = (situation.node_image(target)?, target.pod.revision()?);
+    let back_to = |image: &str| Change::new(revision, current, current, image);
     let before =
         situation.last_taken(target, Step::Rollback).filter(|(_, of)| of.spec.target.uid != target.facts.uid);
     let before =
         before.filter(|(_, entry)| !was_in_vain(entry)).and_then(|(_, entry)| entry.spec.action.rollback.as_ref());
     if let Some(before) = before.filter(|before| before.release == revision && before.from == current) {
-        return Some((
-            format!("the pod before has failed with {current}"),
-            Change::new(revision, current, current, &before.to),
-        ));
+        return Some((format!("the pod before has failed with {current}"), back_to(&before.to)));
     }
     let mut returns =
         situation.snapshot.targets.iter().filter_map(|any| situation.last_taken(any, Step::Rollback));
@@ -103,10 +101,10 @@ fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(St
     if let Some(former) = &target.upgrade.better_image
         && let Some(found) = is_of_the_release()
     {
-        return Some((found.evidence, Change::new(revision, current, current, former)));
+        return Some((found.evidence, back_to(former)));
     }
     let failure = target.upgrade.bad_release.as_ref()?;
     let rollout = situation.last_taken(target, Step::Rollout)?.1.spec.action.rollout.as_ref()?;
     (rollout.revision == revision && rollout.to == current && rollout.from != current)
-        .then(|| (failure.clone(), Change::new(revision, current, current, &rollout.from)))
+        .then(|| (failure.clone(), back_to(&rollout.from)))
 }

@@ -12,7 +12,7 @@ use crate::{
     plan::{Facts, Guard, all, guards::checks},
     policy::{NetworkPlan, RolloutStep},
     signal::Upgrade,
-    snapshot::{Blocked, Plan, PodFacts, RolloutState, TargetSnapshot},
+    snapshot::{Blocked, Plan, RolloutState, TargetSnapshot},
 };
 
 const MINUTE: u64 = 60_000;
@@ -102,7 +102,7 @@ fn is_unhealthy(facts: &Facts<'_>) -> bool {
 
 /// What protects a start, a migration or a sync from a restart protects it from this step too.
 pub(super) fn would_discard_work(facts: &Facts<'_>) -> Option<Blocked> {
-    let crashes = matches!(&facts.live.pod, PodFacts::Present(pod) if pod.crash_loop);
+    let crashes = facts.live.pod.is_in_crash_loop();
     if crashes || facts.target.health.kind == HealthState::Healthy || facts.chain.missed_upgrade.is_some() {
         return None;
     }

@@ -9,6 +9,7 @@ use crate::{
     cause::Diagnosis,
     pod::PodView,
     policy::Policy,
+    signal::Server,
     snapshot::{NetworkSnapshot, RepairFacts},
 };
 
@@ -73,6 +74,11 @@ impl TriggerFacts<'_> {
 
     pub fn find_record(&self, policy: &Policy, pod: &PodView) -> Option<&ReplicaRecord> {
         self.records.get(&(policy.id.name.as_str(), pod.name.as_str())).copied()
+    }
+
+    /// When the replica of this pod last worked.
+    pub fn worked_at(&self, policy: &Policy, pod: &PodView) -> Option<Server> {
+        Some(Server(self.find_record(policy, pod)?.worked_at.as_ref()?.0.as_millisecond()))
     }
 
     pub fn working_nodes(&self) -> impl Iterator<Item = &HealthyNode<'_>> {

@@ -17,7 +17,6 @@ use crate::{
     },
     pod::PodView,
     policy::Policy,
-    signal::Server,
     snapshot::TargetSnapshot,
 };
 
@@ -28,12 +27,7 @@ const RECOVERED_AFTER: u64 = 30 * 60_000;
 type Replica<'a> = (&'a Policy, &'a PodView);
 
 fn list_resyncs<'a>(situation: &Situation<'a>, (policy, pod): Replica<'_>) -> Vec<&'a NodeRemediation> {
-    let is_its = |entry: &&NodeRemediation| {
-        entry.serves(&policy.id)
-            && entry.spec.target.pod == pod.name
-            && Step::of(&entry.spec.action) == Step::Resync
-    };
-    situation.journal.iter().map(AsRef::as_ref).filter(is_its).collect()
+    situation.entries_with(policy, Step::Resync).filter(|entry| entry.spec.target.pod == pod.name).collect()
 }
 
 /// Not one whose download has failed, or that was refused.
@@ -47,9 +41,7 @@ fn brings_new_data(action: &ResyncAction) -> bool {
 }
 
 fn has_recovered_since(situation: &Situation<'_>, (policy, pod): Replica<'_>, entry: &NodeRemediation) -> bool {
-    let worked_at = situation.facts.find_record(policy, pod).and_then(|record| record.worked_at.as_ref());
-    let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
-    worked_at > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
+    situation.facts.worked_at(policy, pod) > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
 }
 
 /// The resyncs of the target's replica that its fault has outlasted.
@@ -65,9 +57,7 @@ pub(super) fn list<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Ve
 
 /// Whether the target last worked before a resync has ended. A fault that came later may be another one.
 fn has_failed_before(situation: &Situation<'_>, target: &TargetSnapshot, entry: &NodeRemediation) -> bool {
-    let record = situation.facts.find_record(&situation.snapshot.policy, &target.pod);
-    let worked_at = record.and_then(|record| record.worked_at.as_ref());
-    worked_at.map(|at| Server(at.0.as_millisecond())) < changed_at(entry)
+    situation.facts.worked_at(&situation.snapshot.policy, &target.pod) < changed_at(entry)
 }
 
 /// The resyncs of other replicas that have not worked since. A replica has no pod while its old data return, so these are
@@ -80,12 +70,8 @@ fn list_of_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> V
             None => has_failed_before(situation, target, entry),
         }
     };
-    let is_of_sibling = |entry: &&NodeRemediation| {
-        entry.serves(&situation.snapshot.policy.id)
-            && entry.spec.target.slot != target.facts.slot
-            && Step::of(&entry.spec.action) == Step::Resync
-    };
-    situation.journal.iter().map(AsRef::as_ref).filter(is_of_sibling).filter(is_unhelped).collect()
+    let resyncs = situation.entries_with(&situation.snapshot.policy, Step::Resync);
+    resyncs.filter(|entry| entry.spec.target.slot != target.facts.slot).filter(is_unhelped).collect()
 }
 
 /// The pod of a sibling that new data of this kind have left as it was, and that has failed together with the target.

@@ -2,12 +2,14 @@
 
 use mainstay_resources::policy::{ReplicaRecord, ResyncCause};
 
-use super::cause::{Basis, Found};
+use super::{
+    cause::{Basis, Found},
+    list_siblings,
+};
 use crate::{
     health::HealthState,
-    plan::steps::HealthyNode,
     plan::steps::{
-        Situation,
+        HealthyNode, Situation,
         plan::{Obstacle, impossible, waits},
     },
     pod::PodView,
@@ -73,10 +75,6 @@ fn release_of(image: &str) -> Option<&str> {
 
 fn running_release<'a>(policy: &Policy, pod: &'a PodView) -> Option<&'a str> {
     release_of(&policy.node_container(pod)?.running_image)
-}
-
-fn list_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a TargetSnapshot> {
-    situation.snapshot.targets.iter().filter(|other| other.facts.slot != target.facts.slot).collect()
 }
 
 /// New data do not help against a faulty or outdated release. And data that are only old are the last good copy, unless

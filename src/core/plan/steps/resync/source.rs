@@ -5,7 +5,7 @@ use mainstay_resources::{
     policy::{DataSource, ResyncCause, SnapshotSource},
 };
 
-use super::{ROLLBACK, cause::Found, history, in_vain};
+use super::{ROLLBACK, cause::Found, history, in_vain, list_siblings};
 use crate::{
     plan::{
         Step,
@@ -15,7 +15,6 @@ use crate::{
         },
     },
     policy::ResyncStep,
-    signal::Server,
     snapshot::{CronJobFacts, TargetSnapshot, VolumeSnapshot},
 };
 
@@ -46,12 +45,8 @@ pub(super) fn choose(
             .any(|(phase, action)| matches!(phase, Phase::Succeeded | Phase::Failed) && takes_from(action, source))
     };
     let has_failed_on_a_sibling = |source: &&DataSource| {
-        let entries = situation
-            .snapshot
-            .targets
-            .iter()
-            .filter(|other| other.facts.slot != target.facts.slot)
-            .flat_map(|other| situation.entries_of(other, Step::Resync));
+        let siblings = list_siblings(situation, target).into_iter();
+        let entries = siblings.flat_map(|other| situation.entries_of(other, Step::Resync));
         let mut failed =
             entries.filter(|entry| entry.phase() == Phase::Failed && changed_at(entry).is_some_and(is_recent));
         failed.any(|entry| entry.spec.action.resync.as_ref().is_some_and(|action| takes_from(action, source)))
@@ -151,8 +146,7 @@ fn find_snapshot<'a>(
 ) -> Result<&'a VolumeSnapshot, Obstacle> {
     let (policy, facts, max_age) =
         (&situation.snapshot.policy, situation.facts, source.max_age.unwrap_or(MAX_AGE));
-    let worked_at = facts.find_record(policy, &target.pod).and_then(|record| record.worked_at.as_ref());
-    let worked_at = worked_at.map(|at| Server(at.0.as_millisecond()));
+    let worked_at = facts.worked_at(policy, &target.pod);
     let is_safe = |snapshot: &VolumeSnapshot| {
         if snapshot.claim == claim {
             return Some(snapshot.taken_at) < worked_at;
