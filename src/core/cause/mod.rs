@@ -4,8 +4,7 @@ mod advice;
 mod effect;
 mod log;
 
-use std::fmt;
-
+use derive_more::Display;
 use serde::{Deserialize, Serialize};
 
 use crate::signal::text::first_bytes;
@@ -18,7 +17,8 @@ pub use mainstay_resources::reported::Cause;
 /// The longest evidence (bytes).
 const LONGEST: usize = 400;
 
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Display, Serialize, Deserialize)]
+#[display("{}: {}{evidence}", cause.name(), if *is_guess { "a guess: " } else { "" })]
 #[serde(rename_all = "camelCase")]
 pub struct Diagnosis {
     pub cause: Cause,
@@ -71,12 +71,6 @@ impl Diagnosis {
             _ if self.is_guess => 2,
             _ => 3,
         }
-    }
-}
-
-impl fmt::Display for Diagnosis {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}: {}{}", self.cause.name(), if self.is_guess { "a guess: " } else { "" }, self.evidence)
     }
 }
 

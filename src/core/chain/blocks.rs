@@ -166,9 +166,8 @@ impl Blocks {
 
     /// Removes voters that no longer exist.
     pub fn retain(&mut self, stays: impl Fn(&Who) -> bool) {
-        let gone: Vec<Who> = self.known.keys().filter(|who| !stays(who)).cloned().collect();
-        for who in gone {
-            let known = self.known.remove(&who).unwrap_or_default();
+        let gone: Vec<_> = self.known.extract_if(.., |who, _| !stays(who)).collect();
+        for (who, known) in gone {
             known.blocks.iter().for_each(|block| self.discount(block, &who));
         }
     }

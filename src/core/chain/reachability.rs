@@ -1,5 +1,7 @@
 //! Which successful probes show that Mainstay can reach the nodes of a network.
 
+use std::cmp::Reverse;
+
 use super::{Voter, vote::Vote};
 use crate::signal::Mono;
 
@@ -19,17 +21,10 @@ pub(super) fn longest<'a>(
 ) -> [Option<Witness>; 2] {
     let references = references.map(|vote| (None, vote));
     let own = own.map(|(voter, vote)| (Some(voter), vote));
-    let reported = references.chain(own).filter_map(|(who, vote)| vote.witness().map(|reported| (who, reported)));
-    let (mut first, mut second) = (None, None);
-    let lasts = |(at, within): (Mono, u64)| (at.plus(within), at);
-    for (who, reported) in reported {
-        let beats =
-            |other: &Option<(_, (Mono, u64))>| other.is_none_or(|(_, other)| lasts(reported) > lasts(other));
-        if beats(&first) {
-            second = first.replace((who, reported));
-        } else if beats(&second) {
-            second = Some((who, reported));
-        }
-    }
-    [first, second].map(|best| best.map(|(who, (at, within))| Witness { who: who.cloned(), at, within }))
+    let mut probes: Vec<_> =
+        references.chain(own).filter_map(|(who, vote)| Some((who, vote.witness()?))).collect();
+    // Of equal ones, the first counts.
+    probes.sort_by_key(|&(_, (at, within))| Reverse((at.plus(within), at)));
+    [probes.first(), probes.get(1)]
+        .map(|best| best.map(|&(who, (at, within))| Witness { who: who.cloned(), at, within }))
 }

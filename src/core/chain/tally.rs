@@ -51,10 +51,7 @@ impl Tally {
         let side = self.0.entry(height).or_default().entry(hash).or_default();
         match who {
             Who::Reference(_) => side.references += 1,
-            Who::Own(voter) => match side.own.get_mut(&voter.policy) {
-                Some((nodes, _)) => *nodes += 1,
-                None => drop(side.own.insert(voter.policy.clone(), (1, 0))),
-            },
+            Who::Own(voter) => side.own.entry(Arc::clone(&voter.policy)).or_default().0 += 1,
         }
         self.count(height);
     }

@@ -23,18 +23,15 @@ pub(super) fn rule_match(rule: &Rule, value: &Value) -> RuleMatch {
 
 /// The instants around which an age that grows from `since` crosses one of the rule's limits.
 pub(super) fn passes(rule: &Rule, since: Mono) -> impl Iterator<Item = Mono> {
-    let (Condition::Above(limit) | Condition::Below(limit)) = rule.condition else {
-        return None.into_iter().chain(None).flat_map(around(since));
+    let limits = match rule.condition {
+        Condition::Above(limit) | Condition::Below(limit) => [Some(limit), rule.clear_at],
+        _ => [None, None],
     };
-    Some(limit).into_iter().chain(rule.clear_at).flat_map(around(since))
-}
-
-/// The last millisecond at which the age is at most `limit` microseconds, and the one after.
-fn around(since: Mono) -> impl Fn(i64) -> [Mono; 2] {
-    move |limit| {
+    limits.into_iter().flatten().flat_map(move |limit| {
+        // The last millisecond at which the age is at most `limit` microseconds, and the one after.
         let at = since.plus(u64::try_from(limit / 1000).unwrap_or(0));
         [at, at.plus(1)]
-    }
+    })
 }
 
 /// The evidence message. `breaches`: how many of the last samples breached.
