@@ -64,18 +64,10 @@ async fn test(name: &str, sink: &NamedSink, config: &Config) -> Result<(), Strin
     let now = Timestamp::now();
     let notice = Notice {
         dedupe_key: format!("test/{name}/{}", now.as_millisecond()),
-        severity: Severity::Page,
         title: format!("test of the sink {name}"),
         text: "Sent by `mainstay notify test`. No action is needed.".to_owned(),
         labels: BTreeMap::from([("sink".to_owned(), name.to_owned())]),
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        starts_at: now,
+        ..Notice::blank(Severity::Page, now)
     };
     notify::test(config, sink, notice).await
 }

@@ -205,18 +205,10 @@ fn notices(
 ) -> impl Iterator<Item = Notice> {
     let notice = move |severity, what: String, text| Notice {
         dedupe_key: format!("witness/{network}/{what}"),
-        severity,
         title: format!("network {network}: {what}"),
         text,
         labels: [("network".to_owned(), network.to_owned())].into(),
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        starts_at: now,
+        ..Notice::blank(severity, now)
     };
     let claim =
         |subject: &str| own.iter().find(|statement| statement.subject == subject).map(|statement| statement.claim);

@@ -92,7 +92,6 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
     let notice = Notice {
         // It concerns no single signing term.
         dedupe_key: format!("failover/{}/none/{}", group.spec.identity, FailoverAlertKind::Uninstalled.name()),
-        severity: Severity::Page,
         title: format!("{namespace}/{name}: Mainstay was uninstalled, and the next restart ends signing"),
         text: format!("{CONSEQUENCE}. Details: `kubectl -n {namespace} describe fog {name}`"),
         labels: alert_labels([
@@ -100,14 +99,7 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
             (AlertLabel::Namespace, namespace),
             (AlertLabel::Group, name),
         ]),
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        starts_at: timestamp(since),
+        ..Notice::blank(Severity::Page, timestamp(since))
     };
     Alert { sinks: ctx.choose_sinks(&group.metadata, &group.spec.notify), notice }
 }

@@ -47,18 +47,10 @@ where
         }
         let notice = Notice {
             dedupe_key: format!("heartbeat/{sender}"),
-            severity: Severity::Heartbeat,
             title: "Mainstay is working".to_owned(),
             text: "If this signal stops, Mainstay is not monitoring the nodes.".to_owned(),
             labels: BTreeMap::from([("installation".to_owned(), sender.clone())]),
-            cause: None,
-            incident: None,
-            can_wait: false,
-            is_guess: false,
-            other_policies: Vec::new(),
-            has_recovered: false,
-            quote: None,
-            starts_at: started,
+            ..Notice::blank(Severity::Heartbeat, started)
         };
         // Not delivered after more than one period, because a late heartbeat would report an outdated state.
         let expires_after = every.saturating_mul(MISSED).max(SHORTEST_EXPIRY);

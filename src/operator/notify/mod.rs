@@ -127,6 +127,25 @@ struct ActiveAlert {
 }
 
 impl Notice {
+    /// One without key, words and labels, which is about no incident.
+    pub const fn blank(severity: Severity, starts_at: Timestamp) -> Self {
+        Self {
+            dedupe_key: String::new(),
+            severity,
+            title: String::new(),
+            text: String::new(),
+            cause: None,
+            incident: None,
+            can_wait: false,
+            is_guess: false,
+            other_policies: Vec::new(),
+            has_recovered: false,
+            quote: None,
+            labels: BTreeMap::new(),
+            starts_at,
+        }
+    }
+
     fn is_urgent(&self) -> bool {
         self.severity == Severity::Page && !self.can_wait
     }

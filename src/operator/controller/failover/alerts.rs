@@ -356,28 +356,17 @@ fn notice(group: &FailoverGroup, epoch: Option<u64>, alert: &FailoverAlert, at: 
     } else {
         String::new()
     };
+    let signs_meanwhile = matches!(
+        alert.kind,
+        FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby | FailoverAlertKind::TakenOver
+    );
+    let severity = if signs_meanwhile { Severity::Notify } else { Severity::Page };
     Notice {
         dedupe_key: format!("failover/{}/{key_term}/{}", group.spec.identity, alert.kind.name()),
-        // A member signs meanwhile.
-        severity: if matches!(
-            alert.kind,
-            FailoverAlertKind::NotRestarted | FailoverAlertKind::NoStandby | FailoverAlertKind::TakenOver
-        ) {
-            Severity::Notify
-        } else {
-            Severity::Page
-        },
         title: format!("{namespace}/{name}, signing term {term}: {}", alert.title),
         text: format!("{}{height}. Details: `kubectl -n {namespace} describe fog {name}`", alert.text),
         labels,
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        starts_at: at,
+        ..Notice::blank(severity, at)
     }
 }
 

@@ -208,12 +208,7 @@ fn of_key(
 fn of_renewal(record: &Record, memory: &Watched) -> NewCondition {
     let kind = ConditionType::Renewing;
     if record.renewed_heights() > 0 {
-        return NewCondition {
-            kind,
-            holds: Some(true),
-            reason: ConditionReason::Verified,
-            message: String::new(),
-        };
+        return NewCondition::new(kind, true, ConditionReason::Verified, "");
     }
     let why = memory
         .renewal
@@ -224,7 +219,7 @@ fn of_renewal(record: &Record, memory: &Watched) -> NewCondition {
         "Commits do not renew its heights, so an outage of the API server stops it within its window, and a failover without a \
          seal can miss the whole window: {why}"
     );
-    NewCondition { kind, holds: Some(false), reason: ConditionReason::Unverified, message }
+    NewCondition::new(kind, false, ConditionReason::Unverified, message)
 }
 
 /// Whether a signer that vanishes may miss too many of the blocks that jail a validator. Safety does not depend on it.
@@ -235,13 +230,13 @@ fn wide_window(window: Option<i64>, misses: Option<u64>) -> NewCondition {
     };
     let most = misses / PART;
     if u64::try_from(window).is_ok_and(|window| window <= most) {
-        return NewCondition { kind, holds: Some(false), reason: ConditionReason::Fits, message: String::new() };
+        return NewCondition::new(kind, false, ConditionReason::Fits, "");
     }
     let message = format!(
         "the chain jails after {misses} missed blocks, and a signer that vanishes may miss {window}: set spec.window of the \
          SigningIdentity to {most} at most, and no less than 4"
     );
-    NewCondition { kind, holds: Some(true), reason: ConditionReason::NearJail, message }
+    NewCondition::new(kind, true, ConditionReason::NearJail, message)
 }
 
 /// The pods of members without the label of signers, by which admission control knows their workloads.

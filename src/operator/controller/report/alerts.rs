@@ -96,18 +96,11 @@ impl Subject {
     ) -> Alert {
         let notice = Notice {
             dedupe_key: self.key(key),
-            severity,
             title: format!("{} {title}", self.name),
             text,
             cause,
-            incident: None,
-            can_wait: false,
-            is_guess: false,
-            other_policies: Vec::new(),
-            has_recovered: false,
-            quote: None,
             labels: self.labels.clone(),
-            starts_at,
+            ..Notice::blank(severity, starts_at)
         };
         Alert { sinks: self.sinks.clone(), notice }
     }
@@ -155,24 +148,14 @@ pub(super) fn update(
 pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
+    let sender = ctx.installation.shards.qualified(&ctx.installation.name);
+    let since = ctx.notifier.list_open("clocks").first().map_or(timestamp(now.wall), |(_, since)| *since);
     let notice = Notice {
-        dedupe_key: format!(
-            "{}/{}",
-            ctx.installation.shards.qualified(&ctx.installation.name),
-            ConditionType::ClockSkew.name()
-        ),
-        severity: Severity::Page,
+        dedupe_key: format!("{sender}/{}", ConditionType::ClockSkew.name()),
         title: "clocks of the cluster differ".into(),
         text: skew.message(),
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
         labels: alert_labels([(AlertLabel::Installation, ctx.installation.name.clone())]),
-        starts_at: ctx.notifier.list_open("clocks").first().map_or(timestamp(now.wall), |(_, since)| *since),
+        ..Notice::blank(Severity::Page, since)
     };
     let alert = Alert { sinks: sinks.into_iter().collect(), notice };
     let firing = skew.is_any().then_some(alert).into_iter().collect();

@@ -16,6 +16,18 @@ pub struct NewCondition {
     pub message: String,
 }
 
+impl NewCondition {
+    /// One whose status is known.
+    pub fn new(kind: ConditionType, holds: bool, reason: ConditionReason, message: impl Into<String>) -> Self {
+        Self { kind, holds: Some(holds), reason, message: message.into() }
+    }
+
+    /// One that is true if there is a `message`, and has a reason for either case.
+    pub fn when(message: Option<String>, kind: ConditionType, yes: ConditionReason, no: ConditionReason) -> Self {
+        message.map_or_else(|| Self::new(kind, false, no, ""), |message| Self::new(kind, true, yes, message))
+    }
+}
+
 /// The condition to write, given the `known` ones.
 pub fn condition(known: &[Condition], condition: NewCondition, generation: Option<i64>, now: Wall) -> Condition {
     let status = match condition.holds {
@@ -38,11 +50,10 @@ pub fn condition(known: &[Condition], condition: NewCondition, generation: Optio
 pub(super) fn present<const N: usize>(
     all: [(ConditionType, ConditionReason, Option<String>); N],
 ) -> Vec<NewCondition> {
-    all.into_iter()
-        .filter_map(|(kind, reason, message)| {
-            Some(NewCondition { kind, holds: Some(true), reason, message: message? })
-        })
-        .collect()
+    let conditions = all
+        .into_iter()
+        .filter_map(|(kind, reason, message)| Some(NewCondition::new(kind, true, reason, message?)));
+    conditions.collect()
 }
 
 pub(super) fn message_of(known: &[Condition], kind: ConditionType) -> Option<&str> {

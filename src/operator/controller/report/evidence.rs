@@ -17,5 +17,5 @@ pub fn double_signed(ctx: &Context, object: &ObjectMeta, known: &[Condition]) ->
     let is_recent =
         |shown: &&Condition| now.wall.0.abs_diff(shown.last_transition_time.0.as_millisecond()) < SHOWN_FOR;
     let message = found.or(kind.find_true(known).filter(is_recent).map(|shown| &shown.message))?.clone();
-    Some(NewCondition { kind, holds: Some(true), reason: ConditionReason::EvidenceOnChain, message })
+    Some(NewCondition::new(kind, true, ConditionReason::EvidenceOnChain, message))
 }

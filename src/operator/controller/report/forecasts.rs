@@ -40,7 +40,7 @@ pub(super) fn conditions(findings: Option<&Findings>, known: &[Condition], now: 
                 forecasts(&chosen, before, now)?
             }
         };
-        Some(NewCondition { kind, holds: Some(true), reason, message })
+        Some(NewCondition::new(kind, true, reason, message))
     });
     conditions.collect()
 }

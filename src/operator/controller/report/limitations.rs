@@ -64,12 +64,9 @@ pub(super) async fn condition(
             && group.metadata.name.as_ref() == policy.escalation.failover.as_ref().map(|step| &step.group)
     };
     let has_group = super::incidents::list_groups(ctx).iter().any(is_named);
-    let condition = NewCondition {
-        kind: ConditionType::Limited,
-        holds: Some(!found.is_empty()),
-        reason: found.first().map_or(ConditionReason::None, |first| first.reason),
-        message: listed(found.iter().map(|of| format!("{}: {}", of.field, of.message))).unwrap_or_default(),
-    };
+    let message = listed(found.iter().map(|of| format!("{}: {}", of.field, of.message)));
+    let reason = found.first().map_or(ConditionReason::None, |first| first.reason);
+    let condition = NewCondition::when(message, ConditionType::Limited, reason, ConditionReason::None);
     let mut protection = list_protection(policy, &found, Some(&cluster), has_group);
     if let Some(reroute) = protection.iter_mut().find(|of| of.step == Step::Reroute.name()) {
         reroute.has_proxy = ctx.fleet().has_proxy(&key);

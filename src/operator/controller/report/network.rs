@@ -20,7 +20,7 @@ use super::{
     conditions::{NewCondition, condition, present, time},
     forecasts, governance, refresh, timestamp, upgrades, witnesses,
 };
-use crate::{cluster::clients::Skew, controller::context::Context, notify::Severity};
+use crate::{controller::context::Context, notify::Severity};
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
 const REFRESH: i64 = 60_000;
@@ -28,22 +28,15 @@ const REFRESH: i64 = 60_000;
 /// Writes the status of a network if a condition changed or a minute has passed, and updates its alerts.
 pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot, now: Now) {
     let known = object.status.clone().unwrap_or_default();
+    let (has_head, skew) = (snapshot.head.is_some(), ctx.clients.server.skew(now.mono));
+    let quorum = if has_head { ConditionReason::Quorum } else { ConditionReason::NoQuorum };
     let reported = [
-        NewCondition {
-            kind: ConditionType::Ready,
-            holds: Some(true),
-            reason: ConditionReason::Watching,
-            message: String::new(),
-        },
-        NewCondition {
-            kind: ConditionType::HeadKnown,
-            holds: Some(snapshot.head.is_some()),
-            reason: if snapshot.head.is_some() { ConditionReason::Quorum } else { ConditionReason::NoQuorum },
-            message: String::new(),
-        },
+        NewCondition::new(ConditionType::Ready, true, ConditionReason::Watching, ""),
+        NewCondition::new(ConditionType::HeadKnown, has_head, quorum, ""),
         chain_stalled(snapshot),
         diverged(snapshot.split.as_ref()),
-        clock_skew(ctx.clients.server.skew(now.mono)),
+        // It says which clocks differ, and blocks nothing.
+        NewCondition::new(ConditionType::ClockSkew, skew.is_any(), skew.reason(), skew.message()),
     ];
     let block_time = snapshot
         .settled_block_time
@@ -184,30 +177,17 @@ fn diverged(split: Option<&Split>) -> NewCondition {
         let more = if more > 0 { format!(" and {more} more") } else { String::new() };
         format!("{} by {shown}{more}", hash.short())
     };
-    NewCondition {
-        kind: ConditionType::Diverged,
-        holds: Some(split.is_some()),
-        reason: match split {
-            None => ConditionReason::OneChain,
-            Some(split) if split.decided => ConditionReason::MinorityLeft,
-            Some(_) => ConditionReason::Undecided,
-        },
-        message: split.map_or_else(String::new, |split| {
-            let sides: Vec<_> = split.sides.iter().take(3).map(side).collect();
-            let held = if split.decided { "" } else { ": no node is restarted until a person decides" };
-            format!("at height {} the block is {}{held}", split.height, sides.join("; "))
-        }),
-    }
-}
-
-/// Which clocks differ. This blocks nothing.
-fn clock_skew(skew: Skew) -> NewCondition {
-    NewCondition {
-        kind: ConditionType::ClockSkew,
-        holds: Some(skew.is_any()),
-        reason: skew.reason(),
-        message: skew.message(),
-    }
+    let Some(split) = split else {
+        return NewCondition::new(ConditionType::Diverged, false, ConditionReason::OneChain, "");
+    };
+    let (reason, held) = if split.decided {
+        (ConditionReason::MinorityLeft, "")
+    } else {
+        (ConditionReason::Undecided, ": no node is restarted until a person decides")
+    };
+    let sides: Vec<_> = split.sides.iter().take(3).map(side).collect();
+    let message = format!("at height {} the block is {}{held}", split.height, sides.join("; "));
+    NewCondition::new(ConditionType::Diverged, true, reason, message)
 }
 
 /// The owner key of a network's alerts.
@@ -224,9 +204,9 @@ fn alert(
     now: Now,
 ) -> Vec<IncidentStatus> {
     let name = &snapshot.plan.name;
-    let policies = ctx.fleet().evaluated();
-    let of_network = policies.iter().filter(|policy| policy.network == *name);
-    let sinks: BTreeSet<_> = of_network.flat_map(|policy| ctx.sinks_of(policy)).collect();
+    let mut policies = ctx.fleet().evaluated();
+    policies.retain(|policy| policy.network == *name);
+    let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let subject = Subject {
         uid: snapshot.plan.uid.clone(),
         name: format!("network {name}"),
@@ -236,12 +216,12 @@ fn alert(
     let holds = |kind: ConditionType| kind.find_true(next).is_some();
     let upgrade = if !holds(ConditionType::UpgradeAtRisk) && holds(ConditionType::Upgrading) {
         UpgradeCare::Unattended
-    } else if policies.iter().any(|policy| policy.network == *name && policy.escalation.upgrade.is_some()) {
+    } else if policies.iter().any(|policy| policy.escalation.upgrade.is_some()) {
         UpgradeCare::Hindered
     } else {
         UpgradeCare::Manual
     };
-    let has_validators = policies.iter().any(|policy| policy.network == *name && policy.role == Role::Validator);
+    let has_validators = policies.iter().any(|policy| policy.role == Role::Validator);
     let mut incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
     let (next, known) = (&mut next.to_vec(), &mut status.conditions.clone());
     // One incident has one page, so that about a halt lasts until the pods have executed its block.
@@ -259,14 +239,11 @@ fn alert(
     let (next, known) = (next.as_slice(), known.as_slice());
     let (mut firing, mut over) = (Vec::new(), Vec::new());
     // A pod of a minority has its own page.
-    let pods_are_paged = snapshot.split.as_ref().map_or_else(
-        || {
-            ConditionType::Diverged
-                .find_true(known)
-                .is_some_and(|before| before.reason == ConditionReason::MinorityLeft.name())
-        },
-        |split| split.had_majority,
-    ) && policies.iter().all(|policy| policy.network != *name || policy.pages());
+    let was_minority = ConditionType::Diverged
+        .find_true(known)
+        .is_some_and(|of| of.reason == ConditionReason::MinorityLeft.name());
+    let pods_are_paged = snapshot.split.as_ref().map_or(was_minority, |split| split.had_majority)
+        && policies.iter().all(|policy| policy.pages());
     let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
     for mut definition in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
         if follows_page_about_upgrade(definition.kind, if holds(definition.kind) { next } else { known }) {
@@ -312,12 +289,7 @@ fn follows_page_about_upgrade(kind: ConditionType, conditions: &[Condition]) -> 
 pub fn invalid_network(ctx: &Context, object: &Network, now: Now) {
     let Err(problem) = mainstay_core::policy::validate_network(object) else { return };
     let known = object.status.clone().unwrap_or_default();
-    let reported = NewCondition {
-        kind: ConditionType::Ready,
-        holds: Some(false),
-        reason: ConditionReason::Invalid,
-        message: problem.to_string(),
-    };
+    let reported = NewCondition::new(ConditionType::Ready, false, ConditionReason::Invalid, problem.to_string());
     let next = NetworkStatus {
         observed_generation: object.metadata.generation,
         conditions: vec![condition(&known.conditions, reported, object.metadata.generation, now.wall)],

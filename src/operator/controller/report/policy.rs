@@ -235,8 +235,7 @@ pub async fn policy(
 
 fn port_mismatch(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Option<NewCondition> {
     let message = listed(ports::describe_mismatches(ctx, object, policy).into_iter())?;
-    let (kind, reason) = (ConditionType::PortMismatch, ConditionReason::OtherPortAnswers);
-    Some(NewCondition { kind, holds: Some(true), reason, message })
+    Some(NewCondition::new(ConditionType::PortMismatch, true, ConditionReason::OtherPortAnswers, message))
 }
 
 fn healthy(policy: &Policy, status: &NodeHealthPolicyStatus, had_pods: bool) -> NewCondition {
@@ -267,68 +266,37 @@ fn conditions(
     (down, had_pods): (NewCondition, bool),
     now: Now,
 ) -> Vec<NewCondition> {
-    let (policy, counts) = (&snapshot.policy, next.counts);
-    let held = |guard: Guard| next.targets.iter().find(|target| target.guard == guard.name());
-    let lost = held(Guard::TelemetryLost).map(|target| target.guard_message.clone());
+    let (policy, acting) = (&snapshot.policy, next.counts.acting);
+    let held = |guard: Guard| Some(next.targets.iter().find(|of| of.guard == guard.name())?.guard_message.clone());
+    let lost = held(Guard::TelemetryLost).or_else(|| is_blind(snapshot, now).then(|| BLIND.to_owned()));
     // Checked even while no target needs an action, so that a conflict is found early.
     let contested = || snapshot.targets.iter().find_map(|target| plan::contested(&target.facts, policy));
-    let conflict = held(Guard::Conflict).map(|target| target.guard_message.clone()).or_else(contested);
-    let storm = held(Guard::Storm).map(|target| target.guard_message.clone());
-    let pause = &policy.limits.pause;
-    let blind = is_blind(snapshot, now);
-    let lost_sight = lost.is_some() || blind;
-    let reset = policy.escalation.standby.as_ref().map(|_| NewCondition {
-        kind: ConditionType::ReplicasReset,
-        holds: Some(snapshot.replicas_reset.is_some()),
-        reason: if snapshot.replicas_reset.is_some() { ConditionReason::Scaled } else { ConditionReason::None },
-        message: snapshot.replicas_reset.clone().unwrap_or_default(),
+    let conflict = held(Guard::Conflict).or_else(contested);
+    let storm = held(Guard::Storm);
+    let pause = Some(&policy.limits.pause).filter(|pause| !pause.is_empty()).map(|pause| pause.join("; "));
+    let reset = policy.escalation.standby.as_ref().map(|_| {
+        let message = snapshot.replicas_reset.clone();
+        NewCondition::when(message, ConditionType::ReplicasReset, ConditionReason::Scaled, ConditionReason::None)
     });
+    let ready = if conflict.is_none() { ConditionReason::Watching } else { ConditionReason::Conflict };
+    let watching = format!("watching the pods with {}", policy.selector.notation());
+    let activity = if acting > 0 { ConditionReason::Remediating } else { ConditionReason::Idle };
     let always = [
-        NewCondition {
-            kind: ConditionType::Ready,
-            holds: Some(conflict.is_none()),
-            reason: if conflict.is_none() { ConditionReason::Watching } else { ConditionReason::Conflict },
-            message: format!("watching the pods with {}", policy.selector.notation()),
-        },
+        NewCondition::new(ConditionType::Ready, conflict.is_none(), ready, watching),
         healthy(policy, next, had_pods),
         down,
-        NewCondition {
-            kind: ConditionType::Acting,
-            holds: Some(counts.acting > 0),
-            reason: if counts.acting > 0 { ConditionReason::Remediating } else { ConditionReason::Idle },
-            message: format!("{} remediations under way", counts.acting),
-        },
-        NewCondition {
-            kind: ConditionType::TelemetryLost,
-            holds: Some(lost_sight),
-            reason: if lost_sight { ConditionReason::Suspected } else { ConditionReason::Seeing },
-            message: lost.unwrap_or_else(|| if blind { BLIND.into() } else { String::new() }),
-        },
-        NewCondition {
-            kind: ConditionType::Paused,
-            holds: Some(!pause.is_empty()),
-            reason: if pause.is_empty() { ConditionReason::NotPaused } else { ConditionReason::Asked },
-            message: pause.join("; "),
-        },
-        NewCondition {
-            kind: ConditionType::Conflict,
-            holds: Some(conflict.is_some()),
-            reason: if conflict.is_some() { ConditionReason::Contested } else { ConditionReason::None },
-            message: conflict.unwrap_or_default(),
-        },
-        NewCondition {
-            kind: ConditionType::StormActive,
-            holds: Some(storm.is_some()),
-            reason: if storm.is_some() { ConditionReason::Storm } else { ConditionReason::Calm },
-            message: storm.unwrap_or_default(),
-        },
+        NewCondition::new(ConditionType::Acting, acting > 0, activity, format!("{acting} remediations under way")),
+        NewCondition::when(
+            lost,
+            ConditionType::TelemetryLost,
+            ConditionReason::Suspected,
+            ConditionReason::Seeing,
+        ),
+        NewCondition::when(pause, ConditionType::Paused, ConditionReason::Asked, ConditionReason::NotPaused),
+        NewCondition::when(conflict, ConditionType::Conflict, ConditionReason::Contested, ConditionReason::None),
+        NewCondition::when(storm, ConditionType::StormActive, ConditionReason::Storm, ConditionReason::Calm),
         sinks_ready(ctx, policy),
-        NewCondition {
-            kind: ConditionType::Invalid,
-            holds: Some(false),
-            reason: ConditionReason::Valid,
-            message: String::new(),
-        },
+        NewCondition::new(ConditionType::Invalid, false, ConditionReason::Valid, ""),
     ];
     always.into_iter().chain(reset).collect()
 }
@@ -346,31 +314,22 @@ fn is_blind(snapshot: &PolicySnapshot, now: Now) -> bool {
 fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
     let namespace = &policy.id.namespace;
     let unknown = ctx.notifier.unknown(namespace, &policy.sinks);
-    let configured = ctx.notifier.names(namespace).collect::<Vec<_>>().join(", ");
-    let (reason, message) = match (policy.sinks.is_empty(), unknown.is_empty()) {
-        (true, _) => (
-            ConditionReason::NoSink,
-            "notify names no sink, and the installation has no defaultSinks: alerts of this policy are not sent"
-                .to_owned(),
-        ),
-        (false, true) => (ConditionReason::Configured, String::new()),
-        (false, false) => {
-            let unknown = unknown.join(", ");
-            (
-                ConditionReason::UnknownSink,
-                format!(
-                    "notify names `{unknown}`, which is not a configured sink for namespace {namespace}; configured: \
-                     [{configured}]"
-                ),
-            )
-        }
+    let (reason, message) = if policy.sinks.is_empty() {
+        let message =
+            "notify names no sink, and the installation has no defaultSinks: alerts of this policy are not sent";
+        (ConditionReason::NoSink, message.to_owned())
+    } else if unknown.is_empty() {
+        (ConditionReason::Configured, String::new())
+    } else {
+        let (unknown, configured) =
+            (unknown.join(", "), ctx.notifier.names(namespace).collect::<Vec<_>>().join(", "));
+        let message = format!(
+            "notify names `{unknown}`, which is not a configured sink for namespace {namespace}; configured: \
+             [{configured}]"
+        );
+        (ConditionReason::UnknownSink, message)
     };
-    NewCondition {
-        kind: ConditionType::SinksReady,
-        holds: Some(reason == ConditionReason::Configured),
-        reason,
-        message,
-    }
+    NewCondition::new(ConditionType::SinksReady, reason == ConditionReason::Configured, reason, message)
 }
 
 /// Reports that a stored policy is not evaluated, and why: it is invalid, its network does not allow its namespace, or memory
@@ -378,47 +337,22 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
 pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let meta = &object.metadata;
     let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
+    let owner = alerts::owner(&namespace, &name);
     let excluded = ctx.fleet().excluded(&Key { namespace: namespace.clone(), name }).cloned();
     let known = object.status.clone().unwrap_or_default();
     let shown = |reported: NewCondition| condition(&known.conditions, reported, meta.generation, now.wall);
     let mut conditions = Vec::new();
     if let Some(why) = &excluded {
         let message = why.to_string();
-        let no_memory = matches!(why, Excluded::NoMemory { .. });
-        conditions.push(NewCondition {
-            kind: ConditionType::Ready,
-            holds: Some(false),
-            reason: why.reason(),
-            message: message.clone(),
-        });
-        conditions.push(NewCondition {
-            kind: ConditionType::Invalid,
-            holds: Some(false),
-            reason: ConditionReason::Valid,
-            message: String::new(),
-        });
-        if no_memory {
-            conditions.push(NewCondition {
-                kind: ConditionType::MemoryExhausted,
-                holds: Some(true),
-                reason: why.reason(),
-                message,
-            });
+        conditions.push(NewCondition::new(ConditionType::Ready, false, why.reason(), message.clone()));
+        conditions.push(NewCondition::new(ConditionType::Invalid, false, ConditionReason::Valid, ""));
+        if matches!(why, Excluded::NoMemory { .. }) {
+            conditions.push(NewCondition::new(ConditionType::MemoryExhausted, true, why.reason(), message));
         }
     } else {
         let Some(why) = find_problem(&ctx.stores, object) else { return };
-        conditions.push(NewCondition {
-            kind: ConditionType::Ready,
-            holds: Some(false),
-            reason: ConditionReason::Invalid,
-            message: why.clone(),
-        });
-        conditions.push(NewCondition {
-            kind: ConditionType::Invalid,
-            holds: Some(true),
-            reason: ConditionReason::Refused,
-            message: why,
-        });
+        conditions.push(NewCondition::new(ConditionType::Ready, false, ConditionReason::Invalid, why.clone()));
+        conditions.push(NewCondition::new(ConditionType::Invalid, true, ConditionReason::Refused, why));
     }
     let conditions: Vec<_> = conditions.into_iter().map(shown).collect();
     // A namespace that no network allows must not reach a sink.
@@ -428,10 +362,7 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         .get("", &object.spec.network)
         .is_some_and(|of| of.spec.allowed_namespaces.contains(&namespace));
     if ctx.stores.lacks_network(&object.spec.network) {
-        ctx.notifier.end_all(
-            &alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default()),
-            super::timestamp(now.wall),
-        );
+        ctx.notifier.end_all(&owner, super::timestamp(now.wall));
     } else if excluded.is_some() || is_allowed {
         let alerts = Subject::of_policy(ctx, object).alerts(
             &alert_texts::POLICY,
@@ -441,7 +372,6 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         );
         // Without memory or valid rules, it is unknown whether an alert about a target is over.
         let unknown = matches!(excluded, None | Some(Excluded::NoMemory { .. }));
-        let owner = alerts::owner(&namespace, meta.name.as_deref().unwrap_or_default());
         alerts::update(ctx, &owner, alerts, unknown, now);
     }
     let next = NodeHealthPolicyStatus {

@@ -18,7 +18,7 @@ use mainstay_resources::{
     reported::{ConditionReason, ConditionType},
 };
 
-use super::conditions::{NewCondition, listed};
+use super::conditions::{NewCondition, listed, present};
 use crate::controller::{context::Context, old_volumes};
 
 const OWN_SOURCE: &str = "add a source with the signal disk_used_ratio (docs/repairs.md)";
@@ -29,15 +29,16 @@ pub(super) fn conditions(
     journal: &[Arc<NodeRemediation>],
     now: Mono,
 ) -> Vec<NewCondition> {
-    let holding = |kind, reason, message| NewCondition { kind, holds: Some(true), reason, message };
     let blocked = listed(snapshot.targets.iter().filter_map(explain_blocked_repair));
     let ahead = listed(snapshot.targets.iter().flat_map(|target| explain_changes(target, journal)));
-    let blocked = blocked.map(|message| holding(ConditionType::RepairBlocked, ConditionReason::Guarded, message));
-    let ahead = ahead.map(|message| holding(ConditionType::AheadOfTemplate, ConditionReason::Resized, message));
     let server = ctx.now().server;
     let left = listed(journal.iter().filter_map(|entry| old_volumes::describe_leftover(entry, server)));
-    let left = left.map(|message| holding(ConditionType::VolumesLeft, ConditionReason::ResyncFailed, message));
-    disk_watched(ctx, snapshot, now).into_iter().chain(blocked).chain(ahead).chain(left).collect()
+    let others = present([
+        (ConditionType::RepairBlocked, ConditionReason::Guarded, blocked),
+        (ConditionType::AheadOfTemplate, ConditionReason::Resized, ahead),
+        (ConditionType::VolumesLeft, ConditionReason::ResyncFailed, left),
+    ]);
+    disk_watched(ctx, snapshot, now).into_iter().chain(others).collect()
 }
 
 fn disk_watched(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<NewCondition> {

@@ -41,5 +41,5 @@ pub(super) fn condition(snapshot: &PolicySnapshot, decided: &[Decided<'_>]) -> O
             (ConditionType::RollingOut, ConditionReason::PodsOutdated, message)
         }
     };
-    Some(NewCondition { kind, holds: Some(true), reason, message })
+    Some(NewCondition::new(kind, true, reason, message))
 }

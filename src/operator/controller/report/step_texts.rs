@@ -28,12 +28,8 @@ pub(super) fn question(object: &NodeRemediation, sinks: &[String]) -> Alert {
 pub(super) fn page(object: &NodeRemediation) -> Alert {
     let spec = &object.spec;
     let sinks = spec.action.page.as_ref().map_or(&[][..], |page| &page.sinks);
-    alert(
-        object,
-        sinks,
-        find_key_of_outage(object)
-            .unwrap_or_else(|| format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object))),
-    )
+    let own_key = || format!("{}/{}/{}", spec.policy.uid, spec.target.slot, uid(object));
+    alert(object, sinks, find_key_of_outage(object).unwrap_or_else(own_key))
 }
 
 /// The same with what is known of its outage now.
@@ -48,11 +44,11 @@ pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
 
 /// The alert about a step whose outcome is unknown: Mainstay does not try again.
 pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
-    alert(
-        object,
-        sinks,
-        find_key_of_outage(object).unwrap_or_else(|| format!("{}/{:?}", uid(object), object.phase())),
-    )
+    alert(object, sinks, find_key_of_outage(object).unwrap_or_else(|| key_of_phase(object)))
+}
+
+fn key_of_phase(object: &NodeRemediation) -> String {
+    format!("{}/{:?}", uid(object), object.phase())
 }
 
 /// All pages about a replica are one alert. The entries of earlier releases keep the keys with which they were sent.
@@ -86,14 +82,12 @@ pub(super) fn message(ctx: &Context, object: &NodeRemediation, now: Timestamp) -
         format!("{result}: {}", account.title())
     };
     Notice {
-        dedupe_key: format!("{}/{:?}", uid(object), object.phase()),
-        severity: Severity::Notify,
+        dedupe_key: key_of_phase(object),
         title,
         text: account.to_text(now) + &add_change(object),
         incident: object.incident().map(Into::into),
         is_guess: account.is_guess,
-        starts_at: now,
-        ..describe_subject(object)
+        ..describe_subject(object, Severity::Notify, now)
     }
 }
 
@@ -110,13 +104,11 @@ pub(super) fn summary(last: &NodeRemediation, steps: &[&NodeRemediation], now: T
     let cause = account.name_cause().map_or_default(|cause| format!(" ({cause})"));
     Notice {
         dedupe_key: format!("{}/{incident}/summary", last.spec.policy.uid),
-        severity: Severity::Notify,
         title: format!("{subject} again: {}{cause}", step.summarize()),
         text: account.to_text(now),
         incident: Some(incident.into()),
         is_guess: account.is_guess,
-        starts_at: now,
-        ..describe_subject(last)
+        ..describe_subject(last, Severity::Notify, now)
     }
 }
 
@@ -159,33 +151,16 @@ fn add_change(object: &NodeRemediation) -> String {
     describe_change(object).map(|change| format!("\nChange: {change}")).or_else(batch).unwrap_or_default()
 }
 
-fn find_cause(object: &NodeRemediation) -> Option<mainstay_resources::reported::Cause> {
-    RecordedEvidence::of(&object.spec.decision).diagnosis.map(|diagnosis| diagnosis.cause)
-}
-
-/// A page without key and words.
-fn describe_subject(object: &NodeRemediation) -> Notice {
-    Notice {
-        dedupe_key: String::new(),
-        severity: Severity::Page,
-        title: String::new(),
-        text: String::new(),
-        cause: find_cause(object),
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        labels: labels(object),
-        starts_at: object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0),
-    }
+/// A notice without key and words.
+fn describe_subject(object: &NodeRemediation, severity: Severity, starts_at: Timestamp) -> Notice {
+    let cause = RecordedEvidence::of(&object.spec.decision).diagnosis.map(|diagnosis| diagnosis.cause);
+    Notice { cause, labels: labels(object), ..Notice::blank(severity, starts_at) }
 }
 
 /// With the words of the recorded decision.
 fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Alert {
-    let mut notice = Notice { dedupe_key, ..describe_subject(object) };
-    let began = notice.starts_at;
+    let began = object.metadata.creation_timestamp.as_ref().map_or(Timestamp::UNIX_EPOCH, |time| time.0);
+    let mut notice = Notice { dedupe_key, ..describe_subject(object, Severity::Page, began) };
     write(&mut notice, object, &History::describe_step(object, []).account, began);
     Alert { sinks: sinks.to_vec(), notice }
 }

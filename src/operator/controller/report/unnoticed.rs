@@ -16,7 +16,7 @@ use mainstay_resources::{
     reported::{ConditionReason, ConditionType},
 };
 
-use super::conditions::{NewCondition, listed};
+use super::conditions::{NewCondition, listed, present};
 use crate::controller::{commits, context::Context, observation::list_members};
 
 pub(super) fn conditions(
@@ -24,7 +24,7 @@ pub(super) fn conditions(
     snapshot: &PolicySnapshot,
     (known, recurring): (&[Condition], &[String]),
     now: Mono,
-) -> impl Iterator<Item = NewCondition> + use<> {
+) -> Vec<NewCondition> {
     // Only a healthy target shows whether its signal is back. Otherwise each timeout and each new process would postpone the alert.
     let is_unclear = snapshot
         .targets
@@ -32,7 +32,7 @@ pub(super) fn conditions(
         .map(|target| &target.facts.health)
         .any(|health| health.kind != HealthState::Healthy && now.since(health.since) < LONGEST_PATIENCE);
     let kept = |kind: ConditionType| Some(kind.find_true(known).filter(|_| is_unclear)?.message.clone());
-    let all = [
+    present([
         (ConditionType::Backlog, ConditionReason::PacketsWait, backlog(snapshot)),
         (
             ConditionType::SignalsMissing,
@@ -50,10 +50,7 @@ pub(super) fn conditions(
             describe_recurring_faults(snapshot, recurring, known),
         ),
         (ConditionType::Optimistic, ConditionReason::NotAllHealthy, optimism(snapshot)),
-    ];
-    all.into_iter().filter_map(|(kind, reason, message)| {
-        Some(NewCondition { kind, holds: Some(true), reason, message: message? })
-    })
+    ])
 }
 
 /// A replica stays in it until a day has passed without a repair, so that its alert does not end and begin again.
@@ -66,8 +63,8 @@ pub(super) fn list_recurring(snapshot: &PolicySnapshot, known: Option<&PolicyHis
     let is_away = |replica: &&String| {
         !snapshot.results.is_empty() && snapshot.targets.iter().all(|target| target.facts.slot != **replica)
     };
-    let present = snapshot.targets.iter().filter(recurs).map(|target| &target.facts.slot);
-    let all: BTreeSet<_> = present.chain(before.iter().filter(is_away)).collect();
+    let with_pod = snapshot.targets.iter().filter(recurs).map(|target| &target.facts.slot);
+    let all: BTreeSet<_> = with_pod.chain(before.iter().filter(is_away)).collect();
     all.into_iter().cloned().collect()
 }
 

@@ -63,18 +63,8 @@ async fn unreadable<K, S>(
 fn conditions(invalid: &Invalid, now: Now) -> Vec<Condition> {
     let why: String = invalid.why.chars().take(MOST_TEXT).collect();
     let reported = [
-        NewCondition {
-            kind: ConditionType::Ready,
-            holds: Some(false),
-            reason: ConditionReason::Invalid,
-            message: why.clone(),
-        },
-        NewCondition {
-            kind: ConditionType::Invalid,
-            holds: Some(true),
-            reason: ConditionReason::Unreadable,
-            message: why,
-        },
+        NewCondition::new(ConditionType::Ready, false, ConditionReason::Invalid, why.clone()),
+        NewCondition::new(ConditionType::Invalid, true, ConditionReason::Unreadable, why),
     ];
     reported.map(|reported| condition(&invalid.conditions, reported, Some(invalid.generation), now.wall)).into()
 }

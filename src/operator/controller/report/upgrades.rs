@@ -90,14 +90,10 @@ async fn assess(ctx: &Context, network: &NetworkSnapshot, upgrade: &Scheduled, l
 /// The chain upgrade that blocks restarts.
 fn upgrading(upgrade: Option<&(Upgrade, bool)>) -> NewCondition {
     let near = upgrade.filter(|(_, near)| *near).map(|(upgrade, _)| upgrade);
-    NewCondition {
-        kind: ConditionType::Upgrading,
-        holds: Some(near.is_some()),
-        reason: if near.is_some() { ConditionReason::HeightNear } else { ConditionReason::None },
-        message: near.map_or_else(String::new, |Upgrade { name, height, .. }| {
-            format!("{name} at height {height}: nodes halt there until they run it, and none is restarted")
-        }),
-    }
+    let message = near.map(|Upgrade { name, height, .. }| {
+        format!("{name} at height {height}: nodes halt there until they run it, and none is restarted")
+    });
+    NewCondition::when(message, ConditionType::Upgrading, ConditionReason::HeightNear, ConditionReason::None)
 }
 
 /// The next upgrade and the last.
