@@ -133,7 +133,7 @@ pub async fn retire(
                 Ok(None) => Ok(()),
                 Err(kube::Error::SerdeError(error)) => {
                     tracing::warn!(namespace, name, %error, "cannot read a remediation: removing its finalizer");
-                    journal::let_go_unread(client, &listed.metadata).await
+                    journal::let_go(client, &listed.metadata).await
                 }
                 Err(error) => return Err(error.into()),
             };
@@ -219,7 +219,7 @@ async fn end(client: &Client, mut object: NodeRemediation, now: Server) -> Resul
             tracing::warn!(%error, "failed to release a concurrency lock; it expires at its deadline");
         }
         undo_half_failover(client, &object).await?;
-        return journal::let_go(client, &object).await;
+        return journal::let_go(client, &object.metadata).await;
     }
     Ok(())
 }

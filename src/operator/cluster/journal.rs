@@ -7,7 +7,7 @@ use kube::{
     core::params::Preconditions,
 };
 use mainstay_core::signal::Server;
-use mainstay_resources::{ALERT_ENDED, FINALIZER, NodeRemediation, NodeRemediationStatus};
+use mainstay_resources::{FINALIZER, NodeRemediation, NodeRemediationStatus};
 use serde_json::{Value, json};
 
 use super::{
@@ -73,12 +73,7 @@ pub async fn hold(actuator: &Client, object: &NodeRemediation) -> Result<NodeRem
 }
 
 /// Removes our finalizer from a remediation, if it has not changed since it was read. Succeeds if it no longer exists.
-pub async fn let_go(actuator: &Client, object: &NodeRemediation) -> Result<(), Failed> {
-    let_go_unread(actuator, &object.metadata).await
-}
-
-/// The same for a remediation of which only the metadata can be read.
-pub async fn let_go_unread(actuator: &Client, metadata: &ObjectMeta) -> Result<(), Failed> {
+pub async fn let_go(actuator: &Client, metadata: &ObjectMeta) -> Result<(), Failed> {
     if !holds(metadata) {
         return Ok(());
     }
@@ -90,11 +85,6 @@ pub async fn let_go_unread(actuator: &Client, metadata: &ObjectMeta) -> Result<(
 /// In a merge patch, uid and resourceVersion are preconditions: 409 if they differ from the object's.
 fn set_finalizers(read: &ObjectMeta, finalizers: &[&str]) -> Value {
     json!({"metadata": {"uid": read.uid, "resourceVersion": read.resource_version, "finalizers": finalizers}})
-}
-
-/// Records that the alert of a remediation has ended, so that the next leader does not send it again.
-pub async fn mark_alert_ended(actuator: &Client, object: &NodeRemediation, at: Server) -> Result<(), Failed> {
-    note_time(actuator, object, ALERT_ENDED, at).await
 }
 
 /// Writes a time into an annotation.
@@ -223,14 +213,14 @@ mod tests {
     async fn only_our_own_finalizer_is_removed() {
         let meta = json!({"metadata": {"name": "val-0-abc"}});
         let (client, fake) = Fake::answering([Answer::json(200, meta), Answer::status(404, "NotFound")]);
-        let_go(&client, &remediation()).await.unwrap();
+        let_go(&client, &remediation().metadata).await.unwrap();
         let expected = json!({"uid": "r1", "resourceVersion": "7", "finalizers": ["example.org/other"]});
         assert_eq!(fake.requests()[0].body["metadata"], expected);
         assert_eq!(fake.requests()[0].content_type, "application/merge-patch+json");
-        let_go(&client, &remediation()).await.unwrap();
+        let_go(&client, &remediation().metadata).await.unwrap();
         let mut free = remediation();
         free.metadata.finalizers = None;
-        let_go(&client, &free).await.unwrap();
+        let_go(&client, &free.metadata).await.unwrap();
         assert_eq!(fake.requests().len(), 2);
     }
 

@@ -8,7 +8,7 @@ use std::{sync::Arc, time::Duration};
 
 use futures::future::join_all;
 use mainstay_core::{pod::PodView, signal::Mono};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, peers};
@@ -33,23 +33,19 @@ struct State {
 }
 
 impl Alerting {
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
-    }
-
     pub fn is_on_duty(&self, now: Mono) -> bool {
-        now < self.lock().alerts_until
+        now < self.0.lock().alerts_until
     }
 
     /// Whether the API server is probably away, or has only just returned.
     pub fn was_leaderless_lately(&self, now: Mono) -> bool {
-        self.lock().leaderless_at.is_some_and(|at| now.since(at) < ELECTION)
+        self.0.lock().leaderless_at.is_some_and(|at| now.since(at) < ELECTION)
     }
 }
 
 pub(super) async fn remember_replicas(ctx: &Context) {
     if let Ok(replicas) = ctx.list_other_replicas().await {
-        ctx.known.alerting.lock().replicas = replicas;
+        ctx.known.alerting.0.lock().replicas = replicas;
     }
 }
 
@@ -73,7 +69,7 @@ pub(super) async fn follow(ctx: Arc<Context>, api: PeerApi, wake: impl Fn(), sto
             Duty::Follower
         };
         {
-            let mut state = ctx.known.alerting.lock();
+            let mut state = ctx.known.alerting.0.lock();
             state.alerts_until = if next == Duty::Follower { Mono(0) } else { now.plus(VALID_FOR) };
             state.leaderless_at = is_leaderless.then_some(now).or(state.leaderless_at);
         }
@@ -96,7 +92,7 @@ pub(super) async fn follow(ctx: Arc<Context>, api: PeerApi, wake: impl Fn(), sto
 
 /// Of two deputies, the one with the smaller name stays.
 async fn does_another_alert(ctx: &Context, is_on_duty: bool) -> bool {
-    let replicas = ctx.known.alerting.lock().replicas.clone();
+    let replicas = ctx.known.alerting.0.lock().replicas.clone();
     let goes_first = async |replica: &PodView| {
         let answer = peers::get(&ctx.probes, replica, ALERTING_PATH).await.ok();
         match answer.and_then(|body| serde_json::from_slice(&body).ok()) {

@@ -52,7 +52,7 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
         let identity =
             status.identity.as_ref().and_then(|name| ctx.stores.failover.as_ref()?.identities.get("", name));
         let key = Key { namespace: policy.id.namespace.clone(), name: step.group.clone() };
-        let seen = ctx.known.signing_floors().get(&key).copied();
+        let seen = ctx.known.signing_floors.lock().get(&key).copied();
         let seen = seen.filter(|(epoch, _)| status.epoch == i64::try_from(*epoch).ok()).map(|(_, floor)| floor);
         let record = at_arbiter.or(identity);
         let record = record.as_ref().and_then(|identity| identity.status.as_ref());

@@ -110,6 +110,7 @@ pub struct Context {
     pub queues: Queues,
     /// The fleet state as this process observes it.
     pub fleet: Mutex<Fleet>,
+    /// Where both locks are needed, this one is taken before that of the fleet state.
     pub foresight: Mutex<Foresight>,
     /// The HTTP client of the probes and of requests to the other replicas.
     pub probes: mainstay_net::Client,
@@ -195,12 +196,17 @@ pub struct Known {
     pub foreign: Mutex<BTreeSet<String>>,
     /// The ledger of each network as this process last read it.
     ledgers: Mutex<BTreeMap<String, Stored>>,
-    external: Mutex<BTreeMap<String, External>>,
-    outages: Mutex<BTreeMap<Key, (String, Outages)>>,
-    found_ports: Mutex<FoundPorts>,
-    evidence: Mutex<BTreeMap<String, (String, Mono)>>,
-    written_at: Mutex<BTreeMap<Key, Mono>>,
-    signing_floors: Mutex<BTreeMap<Key, (u64, u64)>>,
+    /// By network.
+    pub(super) external: Mutex<BTreeMap<String, External>>,
+    /// By policy, with its uid.
+    pub(super) outages: Mutex<BTreeMap<Key, (String, Outages)>>,
+    pub(super) found_ports: Mutex<FoundPorts>,
+    /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.
+    pub(super) evidence: Mutex<BTreeMap<String, (String, Mono)>>,
+    /// By policy: when the numbers in its status were last made current.
+    pub(super) written_at: Mutex<BTreeMap<Key, Mono>>,
+    /// By failover group: its signing term, and the height above which its active signer signs.
+    pub(super) signing_floors: Mutex<BTreeMap<Key, (u64, u64)>>,
     pub(super) alerting: super::alerting::Alerting,
     pub(super) reads: super::shared_reads::SharedReads,
     pub(super) live_checks: super::live_checks::LiveChecks,
@@ -218,35 +224,6 @@ pub struct Known {
 }
 
 impl Known {
-    /// By policy: when the numbers in its status were last made current.
-    pub fn written_at(&self) -> MutexGuard<'_, BTreeMap<Key, Mono>> {
-        self.written_at.lock()
-    }
-
-    /// By failover group: its signing term, and the height above which its active signer signs.
-    pub fn signing_floors(&self) -> MutexGuard<'_, BTreeMap<Key, (u64, u64)>> {
-        self.signing_floors.lock()
-    }
-
-    /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.
-    pub fn evidence(&self) -> MutexGuard<'_, BTreeMap<String, (String, Mono)>> {
-        self.evidence.lock()
-    }
-
-    pub fn found_ports(&self) -> MutexGuard<'_, FoundPorts> {
-        self.found_ports.lock()
-    }
-
-    /// By policy, with its uid.
-    pub fn outages(&self) -> MutexGuard<'_, BTreeMap<Key, (String, Outages)>> {
-        self.outages.lock()
-    }
-
-    /// By network.
-    pub fn external(&self) -> MutexGuard<'_, BTreeMap<String, External>> {
-        self.external.lock()
-    }
-
     pub fn ledger(&self, network: &str) -> Stored {
         self.ledgers.lock().get(network).cloned().unwrap_or_default()
     }
@@ -312,7 +289,8 @@ impl Context {
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;
         }
         let witnessed = |network| {
-            self.known.external().get(network)?.witnessed_halt().map(|halt| format!("network {network}: {halt}"))
+            let halt = self.known.external.lock().get(network)?.witnessed_halt()?;
+            Some(format!("network {network}: {halt}"))
         };
         let halt = [&snapshot.policy.network].into_iter().chain(&snapshot.policy.joins).find_map(witnessed);
         for target in &mut snapshot.targets {
@@ -355,11 +333,6 @@ impl Context {
         let defaults = &self.config.default_sinks;
         let foreign = self.notifier.unknown(object.namespace.as_deref().unwrap_or_default(), defaults);
         defaults.iter().filter(|sink| !foreign.contains(&sink.as_str())).cloned().collect()
-    }
-
-    /// Where both locks are needed, this one is taken before that of the fleet state.
-    pub fn foresight(&self) -> MutexGuard<'_, Foresight> {
-        self.foresight.lock()
     }
 
     /// Locks the fleet state.

@@ -274,7 +274,7 @@ fn remediations(ctx: &Context, families: &mut Families<'_>) {
 }
 
 fn forecasts_and_anomalies(ctx: &Context, families: &mut Families<'_>) {
-    let (policies, foresight) = (ctx.stores.policies.list(), ctx.foresight());
+    let (policies, foresight) = (ctx.stores.policies.list(), ctx.foresight.lock());
     let bounds = |of: Arrival| [("earliest", of.earliest), ("expected", of.expected), ("latest", of.latest)];
     NETWORK_UPGRADE_FORECAST_SECONDS.write(families, |family| {
         for plan in ctx.fleet().networks() {

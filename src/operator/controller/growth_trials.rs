@@ -10,7 +10,7 @@ use mainstay_core::{
     signal::Mono,
     snapshot::{Claim, PolicySnapshot},
 };
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 
 use super::context::Context;
 use crate::cluster::{self, Failed, Outcome, growth_trial::try_growth};
@@ -30,19 +30,15 @@ struct Trial {
 pub(super) struct GrowthTrials(Mutex<BTreeMap<Key, BTreeMap<String, Trial>>>);
 
 impl GrowthTrials {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Key, BTreeMap<String, Trial>>> {
-        self.0.lock()
-    }
-
     pub fn forget(&self, policy: &Key) {
-        self.lock().remove(policy);
+        self.0.lock().remove(policy);
     }
 }
 
 /// The first that is known. Each call tries one claim at most, so that a large policy is not delayed.
 pub(super) async fn find_obstacle(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<String> {
     let (policy, key) = (&snapshot.policy, Key::of(&snapshot.policy));
-    let mut trials = ctx.known.growth_trials.lock().remove(&key).unwrap_or_default();
+    let mut trials = ctx.known.growth_trials.0.lock().remove(&key).unwrap_or_default();
     let step = policy.escalation.grow.as_ref().filter(|_| ctx.fleet().is_granted(Right::Grow))?;
     let pods = snapshot.targets.iter().map(|target| &*target.pod);
     let claims: BTreeMap<_, _> = pods.filter_map(|pod| Some((policy.chain_claim(pod).ok()?, pod))).collect();
@@ -56,7 +52,7 @@ pub(super) async fn find_obstacle(ctx: &Context, snapshot: &PolicySnapshot, now:
         trials.insert(claim.to_owned(), Trial { at: now, step: step.clone(), obstacle });
     }
     let first = trials.values().find_map(|trial| trial.obstacle.clone());
-    ctx.known.growth_trials.lock().insert(key, trials);
+    ctx.known.growth_trials.0.lock().insert(key, trials);
     first
 }
 

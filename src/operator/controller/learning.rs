@@ -45,13 +45,13 @@ async fn sample(ctx: &Context) {
     let policies = ctx.fleet().evaluated();
     for policy in policies {
         let now = ctx.now();
-        if ctx.foresight().observe(&mut ctx.fleet(), &policy, now) {
+        if ctx.foresight.lock().observe(&mut ctx.fleet(), &policy, now) {
             let key = Key::of(&policy);
             ctx.queues.policies.push(key, now.mono);
         }
         tokio::task::yield_now().await;
     }
-    let (mut foresight, now) = (ctx.foresight(), ctx.now());
+    let (mut foresight, now) = (ctx.foresight.lock(), ctx.now());
     foresight.retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
     let fleet = ctx.fleet();
     for network in fleet.networks().iter().filter_map(|plan| fleet.network(&plan.name, now.mono)) {
@@ -65,7 +65,7 @@ async fn restore(ctx: &Context, maps: &[String]) -> Result<(), Failed> {
             let key = entry
                 .split_once('_')
                 .map(|(namespace, name)| Key { namespace: namespace.into(), name: name.into() });
-            if !key.is_some_and(|key| ctx.foresight().restore(key, &saved.0)) {
+            if !key.is_some_and(|key| ctx.foresight.lock().restore(key, &saved.0)) {
                 tracing::warn!(
                     map,
                     entry,
@@ -82,7 +82,7 @@ async fn save(ctx: &Context, maps: &[String]) {
     for map in maps {
         let (mut entries, mut room) = (Entries::new(), CAPACITY);
         left.retain(|key| {
-            let Some(saved) = ctx.foresight().save(key) else { return false };
+            let Some(saved) = ctx.foresight.lock().save(key) else { return false };
             let entry = format!("{}_{}", key.namespace, key.name);
             let Some(rest) = room.checked_sub(saved.len() + 2 * entry.len()).filter(|_| entry.len() <= 253) else {
                 return true;

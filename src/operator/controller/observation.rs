@@ -170,7 +170,8 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         .iter()
         .filter_map(|policy| {
             let network = networks.iter().find(|network| network.name == policy.spec.network)?;
-            let slashing = ctx.known.external().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
+            let slashing =
+                ctx.known.external.lock().get(&network.name).and_then(|of| of.governance.as_ref()?.slashing);
             let mut valid = ports::with_learned(ctx, policy, adapted(policy, network, slashing)?);
             valid.sinks = ctx.choose_sinks(&policy.metadata, &valid.sinks);
             Some(valid)

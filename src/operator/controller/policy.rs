@@ -36,16 +36,16 @@ const NO_LEADER: &str = "no replica of Mainstay can renew the leader lease: chec
 /// Reconciles one policy. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     if !ctx.alerts() {
-        ctx.known.outages().clear();
+        ctx.known.outages.lock().clear();
         return None;
     }
     let now = ctx.now();
     let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
-        ctx.known.outages().remove(&key);
+        ctx.known.outages.lock().remove(&key);
         ctx.known.service_obstacles.forget_policy(&key);
         ctx.known.dependent_services.forget_policy(&key);
         ctx.known.eviction_obstacles.forget_policy(&key);
-        ctx.known.written_at().remove(&key);
+        ctx.known.written_at.lock().remove(&key);
         ctx.known.growth_trials.forget(&key);
         let Some(invalid) = ctx.stores.policies.unreadable(&key.namespace, &key.name) else {
             ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
@@ -119,8 +119,8 @@ fn promote_awaited_rotations(
 
 /// Whether it has outages, and all are too young for an alert. Their report can then wait for the steps of others.
 fn has_just_failed(ctx: &Context, key: &Key, now: Mono) -> bool {
-    let began =
-        ctx.known.outages().get(key).and_then(|(_, outages)| outages.all().map(|(_, outage)| outage.since).min());
+    let all = ctx.known.outages.lock();
+    let began = all.get(key).and_then(|(_, outages)| outages.all().map(|(_, outage)| outage.since).min());
     began.is_some_and(|at| now.since(at) < TICK)
 }
 
@@ -258,7 +258,7 @@ async fn begin(
         match journal::create(&ctx.clients.actuator, &object).await? {
             journal::Created::New(object) => {
                 // Its watch queues it.
-                report::proposed(ctx, &object, proposal.step);
+                report::proposed(&object, proposal.step);
                 return Ok(Begun::Yes(expected_lock(snapshot, &object)));
             }
             journal::Created::Exists(object) if object.phase().is_final() => {}

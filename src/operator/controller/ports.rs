@@ -38,7 +38,7 @@ pub(super) async fn search(ctx: Arc<Context>, search: PortSearch) {
             for port in &pod.to_try {
                 if answers(&ctx, &search, pod, port).await {
                     let key = (search.policy, search.source.name);
-                    ctx.known.found_ports().insert(key, FoundPort { instead_of, port: port.clone() });
+                    ctx.known.found_ports.lock().insert(key, FoundPort { instead_of, port: port.clone() });
                     return;
                 }
             }
@@ -68,7 +68,7 @@ async fn answers(ctx: &Context, search: &PortSearch, pod: &SearchedPod, port: &P
 
 /// Forgets the ports of deleted policies, and each finding about a written port once nothing is searched for it.
 pub(super) fn forget_outdated(ctx: &Context, policies: &[Arc<NodeHealthPolicy>], searches: &[PortSearch]) {
-    ctx.known.found_ports().retain(|(uid, source), found| {
+    ctx.known.found_ports.lock().retain(|(uid, source), found| {
         let is_searched = |of: &PortSearch| {
             (&of.policy, &of.source.name, of.source.kind.port()) == (uid, source, Some(&found.instead_of))
         };
@@ -84,7 +84,8 @@ fn has_written_port(object: &NodeHealthPolicy, source: &str) -> bool {
 /// The stored ports count, so that all replicas poll the same, and because none can be found while the pods hang. Those of
 /// this process count where none is stored, or where the stored one has failed.
 pub(super) fn list_learned(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Vec<LearnedPort> {
-    let (found, stored) = (ctx.known.found_ports(), object.status.as_ref().map(|status| &status.learned_ports));
+    let (found, stored) =
+        (ctx.known.found_ports.lock(), object.status.as_ref().map(|status| &status.learned_ports));
     let left_out = policy
         .sources
         .iter()
@@ -110,7 +111,7 @@ pub(super) fn with_learned(ctx: &Context, object: &NodeHealthPolicy, mut policy:
 
 /// One sentence for each written port that has never answered, while another does.
 pub(super) fn describe_mismatches(ctx: &Context, object: &NodeHealthPolicy, policy: &Policy) -> Vec<String> {
-    let found = ctx.known.found_ports();
+    let found = ctx.known.found_ports.lock();
     let written = policy.sources.iter().filter(|source| has_written_port(object, &source.name));
     let sentences = written.filter_map(|Source { name, .. }| {
         let FoundPort { instead_of, port } = found.get(&(policy.id.uid.clone(), name.clone()))?;

@@ -11,7 +11,7 @@ use std::{
 
 use mainstay_core::signal::Mono;
 use mainstay_net::Clock;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::{sync::Notify, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -105,7 +105,7 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// Whether a key runs with a priority above the low one.
     pub fn runs_ahead(&self, key: &K) -> bool {
-        self.begun().get(key).is_some_and(|(_, priority)| *priority < Priority::Low)
+        self.begun.lock().get(key).is_some_and(|(_, priority)| *priority < Priority::Low)
     }
 
     /// Makes `key` due at `at`, unless it is due earlier already.
@@ -126,17 +126,13 @@ impl<K: Ord + Clone> Queue<K> {
 
     /// How long the oldest running call has taken (milliseconds); 0 when none runs.
     pub fn oldest(&self, now: Mono) -> u64 {
-        self.begun().values().map(|(begun, _)| now.since(*begun)).max().unwrap_or(0)
-    }
-
-    fn begun(&self) -> MutexGuard<'_, BTreeMap<K, (Mono, Priority)>> {
-        self.begun.lock()
+        self.begun.lock().values().map(|(begun, _)| now.since(*begun)).max().unwrap_or(0)
     }
 
     /// Begins a due key that does not run and has a free worker, or returns when the next one is due.
     fn pop(&self, now: Mono, concurrency: usize) -> Result<K, Option<Mono>> {
         use Priority::{High, Low, Normal};
-        let (mut due, mut begun) = (self.due.lock(), self.begun());
+        let (mut due, mut begun) = (self.due.lock(), self.begun.lock());
         // The priority of a key that runs may be another when it has ended.
         while let Some(next) =
             due.later.iter().find(|(_, key)| !begun.contains_key(key)).filter(|(at, _)| *at <= now).cloned()
@@ -213,7 +209,7 @@ pub async fn run<K, W, F>(
                 let key = busy.iter().find(|(_, task)| **task == id).map(|(key, _)| key.clone());
                 if let Some(key) = key {
                     busy.remove(&key);
-                    queue.begun().remove(&key);
+                    queue.begun.lock().remove(&key);
                     if let Some(again) = again {
                         queue.push(key, clock.mono().plus(again));
                     }
@@ -253,7 +249,7 @@ mod tests {
         assert_eq!(queue.pop(Mono(1), 9), Ok(2));
         assert_eq!([(); 4].map(|()| queue.pop(Mono(LONGEST_DEFERRAL), 9)), [0, 4, 5, 1].map(Ok));
         assert_eq!(queue.busy_since(), Some(Mono(1)));
-        queue.begun().retain(|key, _| *key < 2);
+        queue.begun.lock().retain(|key, _| *key < 2);
         assert_eq!((queue.pop(Mono(LONGEST_DEFERRAL), 9), queue.busy_since()), (Err(None), None));
     }
 
@@ -264,7 +260,7 @@ mod tests {
             queue.push((), Mono(0));
             assert_eq!(queue.pop(Mono(from * 1000), 1), Ok(()));
             let since = queue.busy_since().unwrap();
-            queue.begun().clear();
+            queue.begun.lock().clear();
             assert_eq!(queue.pop(Mono(to * 1000), 1), Err(None));
             since.0 / 1000
         });

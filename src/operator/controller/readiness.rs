@@ -4,11 +4,10 @@
 //! This is not an escalation step and no guard applies: it disrupts nothing, and a pause, the emergency stop or an old
 //! schema must not keep a new pod from serving.
 
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 use mainstay_core::pod::{PodView, Switch};
 use mainstay_resources::reported::{EventAction, EventReason};
-use parking_lot::MutexGuard;
 
 use super::{context::Context, labelling::CATCHES_UP, report};
 use crate::cluster::{self, Outcome, event::Note, observe::object_ref, watch::Key};
@@ -48,7 +47,7 @@ fn waits(ctx: &Context, pod: &PodView) -> bool {
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let again = open(&ctx, &key).await;
     if again != Some(REFUSED) {
-        left_unready(&ctx).remove(&key);
+        ctx.known.left_unready.lock().remove(&key);
     }
     again
 }
@@ -79,7 +78,7 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
     tracing::info!(pod = key.name, namespace = key.namespace, outcome = outcome.label(), "readiness gate update");
     let again = again(&outcome);
     // Sent once per pod: repeating an Event patches it, for which Mainstay has no permission.
-    if again == Some(REFUSED) && left_unready(ctx).insert(key.clone()) {
+    if again == Some(REFUSED) && ctx.known.left_unready.lock().insert(key.clone()) {
         let note = format!(
             "{} stays unready: its readiness gate could not be opened ({outcome}). The chart value \
              rotation.readinessGate grants the permission",
@@ -94,10 +93,6 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
         ctx.events.report(&object_ref(&pod), reported).await;
     }
     again
-}
-
-fn left_unready(ctx: &Context) -> MutexGuard<'_, BTreeSet<Key>> {
-    ctx.known.left_unready.lock()
 }
 
 /// The retry delay after this outcome (milliseconds).

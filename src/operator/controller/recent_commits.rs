@@ -10,7 +10,7 @@ use std::{
 use mainstay_core::signal::Mono;
 use mainstay_net::Client;
 use mainstay_telemetry::cometbft::{Commit, commit_at};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::back_off::choose_pause;
@@ -44,22 +44,18 @@ struct State {
 impl RecentCommits {
     /// As [`commit_at`]; `None` also while the node is not asked.
     pub async fn read(&self, client: &Client, query: &CommitQuery, now: Mono) -> Option<Commit> {
-        let reading = self.lock().find_or_add(query, now)?;
+        let reading = self.0.lock().find_or_add(query, now)?;
         let ask = || async {
             let commit = commit_at(client, &query.base, query.height).await;
-            self.lock().note_answer(query, commit.is_some(), now);
+            self.0.lock().note_answer(query, commit.is_some(), now);
             commit
         };
         let commit = reading.get_or_init(ask).await.clone();
         // Only a canonical commit stays as it is.
         if commit.as_ref().is_none_or(|commit| !commit.is_canonical) {
-            self.lock().readings.retain(|(.., other)| !Arc::ptr_eq(other, &reading));
+            self.0.lock().readings.retain(|(.., other)| !Arc::ptr_eq(other, &reading));
         }
         commit
-    }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.lock()
     }
 }
 

@@ -45,7 +45,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         let deleted = cached.metadata.deletion_timestamp.as_ref().map(|time| time.0.as_millisecond());
         let deadline = cached.status.as_ref().and_then(|status| status.deadline).unwrap_or(0);
         if deleted.is_some_and(|at| ctx.now().server.since(Server(at.max(deadline))) > ABANDONED)
-            && let Err(error) = journal::let_go_unread(&ctx.clients.actuator, &cached.metadata).await
+            && let Err(error) = journal::let_go(&ctx.clients.actuator, &cached.metadata).await
         {
             tracing::warn!(remediation = key.name, %error, "could not remove the finalizer of a remediation");
         }
@@ -272,7 +272,7 @@ impl<'a> RunningRemediation<'a> {
 
     async fn let_go(&self) -> Result<Event, Error> {
         let (actuator, key) = (&self.ctx.clients.actuator, &self.key);
-        match journal::let_go(actuator, &self.object).await {
+        match journal::let_go(actuator, &self.object.metadata).await {
             // The cache may still show a finalizer that was just removed.
             Err(cluster::Failed { outcome: cluster::Outcome::Moved(why), .. }) => {
                 if journal::get(actuator, &key.namespace, &key.name).await?.as_ref().is_some_and(journal::is_held)

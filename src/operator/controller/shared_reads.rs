@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 use mainstay_core::{pod::PodView, signal::Mono, snapshot::Stop};
 use mainstay_resources::NetworkLedgerSpec;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::sync::OnceCell;
 
 use super::context::Context;
@@ -41,10 +41,6 @@ impl<T, const VALID_FOR: u64> Default for Answers<T, VALID_FOR> {
 }
 
 impl<T: Clone, const VALID_FOR: u64> Answers<T, VALID_FOR> {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<String, Answer<T>>> {
-        self.0.lock()
-    }
-
     async fn get_or_read(
         &self,
         name: &str,
@@ -52,7 +48,7 @@ impl<T: Clone, const VALID_FOR: u64> Answers<T, VALID_FOR> {
         read: impl Future<Output = Result<T, Failed>>,
     ) -> Result<T, Failed> {
         let answer = {
-            let mut all = self.lock();
+            let mut all = self.0.lock();
             all.retain(|_, (asked_at, answer)| {
                 now.since(*asked_at) < VALID_FOR && answer.get().is_none_or(Result::is_ok)
             });
@@ -80,7 +76,7 @@ impl Context {
         let turn = tokio::time::timeout(TURN_WITHIN, turn.lock()).await;
         let asked_at = self.clock.mono();
         let result = ledger::swap(&self.clients.actuator, network, change).await;
-        let mut ledgers = reads.ledgers.lock();
+        let mut ledgers = reads.ledgers.0.lock();
         // Out of turn, another swap may have written a later one.
         match result.as_ref().ok().filter(|_| turn.is_ok()) {
             Some(written) => ledgers.insert(network.to_owned(), (asked_at, Arc::new(Ok(written.clone()).into()))),

@@ -57,10 +57,10 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
             Some((validate_network(of).ok()?, of.spec.witnesses.clone(), of.spec.governance.clone()))
         });
         let wanted: Vec<_> = wanted.collect();
-        ctx.known.external().retain(|name, _| wanted.iter().any(|(network, ..)| network.name == *name));
+        ctx.known.external.lock().retain(|name, _| wanted.iter().any(|(network, ..)| network.name == *name));
         running.follow(wanted, &stop, |(network, witnesses, governance), running| {
             let ctx = Arc::clone(&ctx);
-            ctx.known.external().insert(network.name.clone(), External::default());
+            ctx.known.external.lock().insert(network.name.clone(), External::default());
             tokio::spawn(running.run_until_cancelled_owned(async move {
                 tokio::join!(
                     read_witnesses(&ctx, &network, witnesses),
@@ -96,7 +96,7 @@ async fn read_governance(ctx: &Context, network: &NetworkPlan, wanted: Option<Go
 }
 
 fn update(ctx: &Context, network: &NetworkPlan, change: impl FnOnce(&mut External)) {
-    if let Some(known) = ctx.known.external().get_mut(&network.name) {
+    if let Some(known) = ctx.known.external.lock().get_mut(&network.name) {
         change(known);
     }
     ctx.queues.networks.push(network.name.clone(), ctx.clock.mono());

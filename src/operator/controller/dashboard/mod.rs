@@ -25,7 +25,7 @@ use mainstay_core::{
     snapshot::Stop,
 };
 use mainstay_net::ServeError;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
 use super::{context::Context, report::timestamp};
@@ -51,6 +51,7 @@ pub struct Source {
     state: Mutex<(Option<Mono>, Arc<State>)>,
     stop: tokio::sync::Mutex<(Option<Mono>, Option<String>)>,
     blocks: blocks::Blocks,
+    /// Where both locks are needed, this one is taken before that of the fleet state.
     signals: Mutex<SignalHistory>,
     /// Whether the dashboard is served here, or `mainstay dashboard` has asked for details.
     is_used: AtomicBool,
@@ -100,11 +101,11 @@ impl Source {
             let policies = ctx.fleet().evaluated();
             for policy in policies {
                 let now = ctx.clock.mono();
-                self.signals().sample(&policy, ctx.fleet().watched(&Key::of(&policy), now), now);
+                self.signals.lock().sample(&policy, ctx.fleet().watched(&Key::of(&policy), now), now);
                 tokio::task::yield_now().await;
             }
-            self.signals().retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
-            ctx.metrics.signal_history.set(float(self.signals().size()));
+            self.signals.lock().retain(|key| ctx.stores.policies.get(&key.namespace, &key.name).is_some());
+            ctx.metrics.signal_history.set(float(self.signals.lock().size()));
             self.blocks.forget_unused(ctx.clock.mono());
         }
     }
@@ -121,11 +122,6 @@ impl Source {
             drop(journal);
             tokio::time::sleep(READ_AHEAD_EVERY).await;
         }
-    }
-
-    /// Where both locks are needed, this one is taken before that of the fleet state.
-    fn signals(&self) -> MutexGuard<'_, SignalHistory> {
-        self.signals.lock()
     }
 
     /// Lets `mainstay dashboard` read the details of policies and targets.
@@ -273,7 +269,7 @@ impl dashboard::Source for Source {
     fn target<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Lookup> {
         let (key, now) = (Key { namespace: namespace.to_owned(), name: policy.to_owned() }, self.ctx.now());
         let found = {
-            let (history, fleet) = (self.signals(), self.ctx.fleet());
+            let (history, fleet) = (self.signals.lock(), self.ctx.fleet());
             fleet.watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
                 let others = fleet.watched(&key, now.mono).map(|other| other.slot());
                 let siblings: Vec<_> = others.filter(|replica| *replica != target.slot()).take(SIBLINGS).collect();
@@ -284,7 +280,7 @@ impl dashboard::Source for Source {
         };
         Box::pin(async move {
             let Some((mut details, signer)) = found else { return Lookup::Absent };
-            if let Some(findings) = self.ctx.foresight().findings(&key) {
+            if let Some(findings) = self.ctx.foresight.lock().findings(&key) {
                 let forecasts = findings.forecasts.iter().filter(|of| of.pod == pod);
                 details.forecasts = forecasts.map(|of| (of.goal.event.clone(), of.arrival)).collect();
                 let anomalies = findings.anomalies.iter().filter(|of| of.pod == pod);

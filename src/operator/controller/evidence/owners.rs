@@ -137,7 +137,7 @@ impl Owners {
             tracing::error!(namespace = scope.namespace, network = scope.network, "{finding} the key {key}");
             let file = |uid: &String| {
                 let message = format!("{finding} the key {key} of {}. {ADVICE}", owners[uid]);
-                ctx.known.evidence().insert(uid.clone(), (message, now));
+                ctx.known.evidence.lock().insert(uid.clone(), (message, now));
             };
             let mut paged = Vec::new();
             for group in scope.list_groups(ctx) {

@@ -183,7 +183,7 @@ pub fn is_noticed_by_policy(ctx: &Context, group: &FailoverGroup, signer: &PodVi
     if group.spec.handover.gate.is_none() {
         return !ctx.fleet().watching(&signer.uid).is_empty();
     }
-    let all = ctx.known.outages();
+    let all = ctx.known.outages.lock();
     let here = all.iter().filter(|(policy, _)| policy.namespace == signer.namespace);
     here.flat_map(|(_, (_, outages))| outages.all()).any(|(_, outage)| outage.pod == signer.name && outage.fails())
 }

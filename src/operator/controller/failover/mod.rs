@@ -95,7 +95,7 @@ impl Controller {
         memory.signs_again_at = None;
         if let Some(record) = record {
             let floor = memory.resumes_above.max(record.floor.0);
-            ctx.known.signing_floors().insert(key.clone(), (record.term.epoch.0, floor));
+            ctx.known.signing_floors.lock().insert(key.clone(), (record.term.epoch.0, floor));
             let head =
                 seen.as_ref().and_then(|seen| seen.facts.head).filter(|_| group.spec.handover.gate.is_some());
             if let Ok(Status { state: State::Held, message }) = &mut status

@@ -47,7 +47,7 @@ impl Controller {
         let invalid = stores.groups.invalid().into_iter().map(|invalid| invalid.key.clone());
         let all: BTreeSet<Key> = groups.chain(named).chain(invalid).chain(orphans::keys(ctx)).collect();
         self.retain(&all);
-        ctx.known.signing_floors().retain(|group, _| all.contains(group));
+        ctx.known.signing_floors.lock().retain(|group, _| all.contains(group));
         for group in all {
             ctx.queues.groups.push(group, now);
         }

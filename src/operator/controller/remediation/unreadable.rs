@@ -56,7 +56,7 @@ async fn end(ctx: &Context, namespace: &str, name: &str) -> Result<(), Error> {
     // It may have acted, so its budget stays spent.
     let release = |record: &_| Ok::<_, std::convert::Infallible>(ledger::release(record, &claim, true, false));
     ctx.swap_ledger(&found.network, release).await?;
-    journal::let_go_unread(actuator, &metadata).await?;
+    journal::let_go(actuator, &metadata).await?;
     tracing::warn!(remediation = name, namespace, "ended a remediation that a later version left behind");
     Ok(())
 }

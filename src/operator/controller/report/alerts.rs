@@ -9,7 +9,7 @@ use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{signal::Now, snapshot::PolicySnapshot};
 use mainstay_resources::{
-    NodeRemediation,
+    ALERT_ENDED, NodeRemediation,
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
@@ -125,7 +125,8 @@ pub(super) async fn of_policy(
     for object in
         journal.iter().filter(|entry| ctx.leads() && step_alerts::has_ended_for_good(entry, snapshot, now))
     {
-        if let Err(error) = journal::mark_alert_ended(&ctx.clients.actuator, object, now.server).await {
+        // So that the next leader does not send it again.
+        if let Err(error) = journal::note_time(&ctx.clients.actuator, object, ALERT_ENDED, now.server).await {
             tracing::warn!(remediation = object.metadata.name, %error, "could not record the end of an alert");
         }
     }

@@ -11,7 +11,7 @@ const SHOWN_FOR: u64 = 24 * 3_600_000;
 
 /// By what this process has found, or else by the `known` conditions, which outlast it.
 pub fn double_signed(ctx: &Context, object: &ObjectMeta, known: &[Condition]) -> Option<NewCondition> {
-    let (kind, now, mut evidence) = (ConditionType::DoubleSigned, ctx.now(), ctx.known.evidence());
+    let (kind, now, mut evidence) = (ConditionType::DoubleSigned, ctx.now(), ctx.known.evidence.lock());
     evidence.retain(|_, (_, found_at)| now.mono.since(*found_at) < SHOWN_FOR);
     let found = evidence.get(object.uid.as_ref()?).map(|(message, _)| message);
     let is_recent =

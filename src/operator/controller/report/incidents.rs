@@ -89,7 +89,7 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
         open_step: None,
     };
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&policy));
-    let (groups, known, journal) = (list_groups(ctx), ctx.known.outages(), ctx.stores.remediations.list());
+    let (groups, known, journal) = (list_groups(ctx), ctx.known.outages.lock(), ctx.stores.remediations.list());
     let (_, outages) = known.get(&Key::of(&policy))?;
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(&policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(&policy));

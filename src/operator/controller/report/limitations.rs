@@ -29,7 +29,7 @@ pub(super) async fn condition(
     let eviction_obstacle = obstacles::read_eviction_obstacle(ctx, snapshot, now.mono).await;
     let dependent_service = obstacles::read_dependent_service(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
-    let has_worked = ctx.known.outages().get(&key).is_some_and(|(_, outages)| outages.has_worked());
+    let has_worked = ctx.known.outages.lock().get(&key).is_some_and(|(_, outages)| outages.has_worked());
     let (has_answered, nodes, needs) = {
         let fleet = ctx.fleet();
         (fleet.any_answered(&key), fleet.count_nodes(policy), fleet.explain_needs(policy))

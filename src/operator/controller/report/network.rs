@@ -43,7 +43,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .map(Duration::about_millis)
         .or(known.block_time.filter(|_| known.observed_generation == object.metadata.generation));
     let upgrades = upgrades::conditions(ctx, snapshot, &known.conditions, now).await;
-    let forecasts = ctx.foresight().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
+    let forecasts = ctx.foresight.lock().upgrade(&snapshot.plan.name).cloned().into_iter().collect();
     let ahead =
         forecasts::conditions(Some(&Findings { forecasts, anomalies: Vec::new() }), &known.conditions, now.wall);
     let conditions: Vec<_> = reported
@@ -116,7 +116,7 @@ fn external(
     known: &[Condition],
     now: Now,
 ) -> Vec<NewCondition> {
-    let read = ctx.known.external().get(&snapshot.plan.name).cloned().unwrap_or_default();
+    let read = ctx.known.external.lock().get(&snapshot.plan.name).cloned().unwrap_or_default();
     let witnessed = object.spec.witnesses.as_ref().map(|_| witnesses::conditions(read.witnessed.as_ref(), known));
     let governed = object
         .spec

@@ -65,7 +65,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
     let (key, uid) = (Key::of(&snapshot.policy), snapshot.policy.id.uid.clone());
     // It stays in its place during the reads: a page that is sent meanwhile is written from it.
     let (machines, absent) = {
-        let mut all = ctx.known.outages();
+        let mut all = ctx.known.outages.lock();
         let known = all.remove(&key);
         let known =
             known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
@@ -110,7 +110,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             .and_then(|all| all.get(mainstay_resources::REPLACES)?.split_once('/'));
         seen.replaced_by_groups.extend(replaced.map(|(_, workload)| workload.to_owned()));
     }
-    let mut all = ctx.known.outages();
+    let mut all = ctx.known.outages.lock();
     let seen = add_other_policies(ctx, &all, snapshot, seen);
     if let Some((_, outages)) = all.get_mut(&key) {
         outages.observe(snapshot, &seen, now);
@@ -162,7 +162,7 @@ pub(super) fn review(
     now: Now,
 ) -> Reviewed {
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&snapshot.policy));
-    let mut all = ctx.known.outages();
+    let mut all = ctx.known.outages.lock();
     let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
     let mut missing = Outages::default();
     let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
@@ -324,8 +324,9 @@ fn quote_log(outage: &Outage) -> Option<String> {
 /// For the alert of a remediation.
 pub(super) fn find_quote(ctx: &Context, object: &NodeRemediation) -> Option<String> {
     let key = Key { namespace: object.metadata.namespace.clone()?, name: object.spec.policy.name.clone() };
+    let all = ctx.known.outages.lock();
     // The author of a request chooses its sinks, and may have no right to read logs.
-    quote_log(ctx.known.outages().get(&key).filter(|_| !object.spec.by_hand())?.1.of(&object.spec.target.slot)?)
+    quote_log(all.get(&key).filter(|_| !object.spec.by_hand())?.1.of(&object.spec.target.slot)?)
 }
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {

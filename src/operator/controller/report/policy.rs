@@ -181,7 +181,8 @@ pub async fn policy(
     history.recurring = unnoticed::list_recurring(snapshot, known.history.as_ref());
     let (limited, protection) = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
-    let ahead = forecasts::conditions(ctx.foresight().findings(&Key::of(policy)), &known.conditions, now.wall);
+    let ahead =
+        forecasts::conditions(ctx.foresight.lock().findings(&Key::of(policy)), &known.conditions, now.wall);
     let repairs = repairs::conditions(ctx, snapshot, journal, now.mono);
     let shown = |reported| condition(&known.conditions, reported, object.metadata.generation, now.wall);
     next.conditions = reported
@@ -217,7 +218,7 @@ pub async fn policy(
     ctx.notifier.end(&subject.key(ConditionType::Invalid.name()), super::timestamp(now.wall));
     let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
-    let written_at = ctx.known.written_at().get(&Key::of(policy)).copied();
+    let written_at = ctx.known.written_at.lock().get(&Key::of(policy)).copied();
     let pace = refresh::Pace {
         history: ctx.fleet().find_interval_of_history(&Key::of(policy), now.mono),
         has_measurements: snapshot.targets.iter().any(refresh::has_measurements),

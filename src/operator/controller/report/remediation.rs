@@ -163,7 +163,7 @@ pub(super) fn send_summary(ctx: &Context, incident: &str, journal: &[Arc<NodeRem
 }
 
 /// Logs a step that has a new journal entry and will be taken.
-pub fn proposed(_ctx: &Context, object: &NodeRemediation, step: Step) {
+pub fn proposed(object: &NodeRemediation, step: Step) {
     tracing::info!(
         remediation = object.metadata.name,
         namespace = object.metadata.namespace,

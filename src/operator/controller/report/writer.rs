@@ -6,7 +6,7 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use kube::ResourceExt;
 use mainstay_core::signal::Mono;
 use mainstay_resources::{Network, NetworkStatus, NodeHealthPolicy, policy::NodeHealthPolicyStatus};
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::Mutex;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
@@ -60,20 +60,17 @@ impl Writer {
         Self { waiting: Mutex::default(), queue }
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Subject, Arc<Report>>> {
-        self.waiting.lock()
-    }
-
     pub(super) fn submit(&self, subject: Subject, report: Report, due: Mono) {
-        if !matches!(subject, Subject::Event(_)) || self.lock().len() < MOST_WAITING {
-            self.lock().insert(subject.clone(), Arc::new(report));
+        if !matches!(subject, Subject::Event(_)) || self.waiting.lock().len() < MOST_WAITING {
+            self.waiting.lock().insert(subject.clone(), Arc::new(report));
             self.queue.push(subject, due);
         }
     }
 
     /// With the status that waits, because the next one continues it.
     pub fn complete_policy(&self, key: &Key, mut cached: Arc<NodeHealthPolicy>) -> Arc<NodeHealthPolicy> {
-        if let Some(Report::Policy(next)) = self.lock().get(&Subject::Policy(key.clone())).map(AsRef::as_ref)
+        if let Some(Report::Policy(next)) =
+            self.waiting.lock().get(&Subject::Policy(key.clone())).map(AsRef::as_ref)
             && next.metadata.uid == cached.metadata.uid
         {
             Arc::make_mut(&mut cached).status.clone_from(&next.status);
@@ -82,7 +79,8 @@ impl Writer {
     }
 
     pub fn complete_network(&self, name: &str, mut cached: Arc<Network>) -> Arc<Network> {
-        if let Some(Report::Network(next)) = self.lock().get(&Subject::Network(name.into())).map(AsRef::as_ref)
+        if let Some(Report::Network(next)) =
+            self.waiting.lock().get(&Subject::Network(name.into())).map(AsRef::as_ref)
             && next.metadata.uid == cached.metadata.uid
         {
             Arc::make_mut(&mut cached).status.clone_from(&next.status);
@@ -96,7 +94,7 @@ pub async fn write_reports(ctx: Arc<Context>, stop: CancellationToken) {
     let work = |subject| write_in_turn(Arc::clone(&ctx), subject, stop.clone());
     queue::run("report", Arc::clone(&ctx.reports.queue), Arc::clone(&ctx.clock), WORKERS, stop.clone(), work)
         .await;
-    let left: Vec<_> = ctx.reports.lock().keys().cloned().collect();
+    let left: Vec<_> = ctx.reports.waiting.lock().keys().cloned().collect();
     let write_all = async {
         for subject in &left {
             write(&ctx, subject).await;
@@ -106,7 +104,7 @@ pub async fn write_reports(ctx: Arc<Context>, stop: CancellationToken) {
 }
 
 async fn write_in_turn(ctx: Arc<Context>, subject: Subject, stop: CancellationToken) -> Option<u64> {
-    ctx.reports.lock().get(&subject)?;
+    ctx.reports.waiting.lock().get(&subject)?;
     // Without a leader, the next status continues this one, so that conditions keep their age.
     if ctx.alerts() && !ctx.leads() {
         return Some(LONGEST_PAUSE);
@@ -129,7 +127,7 @@ async fn wait_for_steps(ctx: &Context, subject: &Subject) {
 
 /// A status that fails is not repeated here: the next reconcile finds that the cache has another.
 async fn write(ctx: &Context, subject: &Subject) {
-    let Some(report) = ctx.reports.lock().get(subject).cloned() else { return };
+    let Some(report) = ctx.reports.waiting.lock().get(subject).cloned() else { return };
     match (subject, &*report) {
         (_, Report::Event(regarding, note)) => {
             ctx.events.report(regarding, note.clone()).await;
@@ -141,7 +139,7 @@ async fn write(ctx: &Context, subject: &Subject) {
                 .get(&key.namespace, &key.name)
                 .filter(|cached| cached.metadata.uid == next.metadata.uid)
             {
-                ctx.known.written_at().insert(key.clone(), ctx.clock.mono());
+                ctx.known.written_at.lock().insert(key.clone(), ctx.clock.mono());
                 let status = next.status.clone().unwrap_or_default();
                 super::show::<NodeHealthPolicy, _>(
                     ctx,
@@ -160,7 +158,7 @@ async fn write(ctx: &Context, subject: &Subject) {
         }
         _ => {}
     }
-    let mut waiting = ctx.reports.lock();
+    let mut waiting = ctx.reports.waiting.lock();
     if waiting.get(subject).is_some_and(|newest| Arc::ptr_eq(newest, &report)) {
         waiting.remove(subject);
     }
@@ -173,7 +171,7 @@ pub(super) fn submit_policy(ctx: &Context, object: &NodeHealthPolicy, status: No
     if object.status.as_ref() != Some(&status) {
         let (key, now) =
             (Key { namespace: object.namespace().unwrap_or_default(), name: object.name_any() }, ctx.clock.mono());
-        let due = ctx.known.written_at().get(&key).map_or(now, |at| at.plus(JOINED_FOR).max(now));
+        let due = ctx.known.written_at.lock().get(&key).map_or(now, |at| at.plus(JOINED_FOR).max(now));
         let next = NodeHealthPolicy {
             metadata: object.metadata.clone(),
             spec: object.spec.clone(),
