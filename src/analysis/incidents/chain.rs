@@ -1,6 +1,5 @@
 //! The incidents of a chain as a whole: a halt, a split, and an upgrade that is near.
 
-use jiff::Timestamp;
 use mainstay_core::{
     cause::describe_caution,
     incident::make_id,
@@ -8,7 +7,7 @@ use mainstay_core::{
     snapshot::{NetworkSnapshot, OwnHalt},
 };
 use mainstay_resources::{
-    Condition, IncidentStatus, Time,
+    Condition, IncidentStatus,
     reported::{Activity, Attention, ConditionType},
 };
 
@@ -45,7 +44,7 @@ pub fn describe_chain(
     now: Now,
 ) -> Vec<IncidentStatus> {
     use ConditionType::{ChainStalled, Diverged, UpgradeAtRisk, Upgrading};
-    let time_of = |at: Mono| Time(Timestamp::from_second(now.wall_of(at).0.div_euclid(1000)).unwrap_or_default());
+    let time_of = |at: Mono| now.wall_of(at).to_time();
     let due_at =
         network.next_upgrade(now.wall).filter(|(_, left)| *left > 0).map(|(_, left)| time_of(now.mono.plus(left)));
     let describe = |kind: ConditionType| {

@@ -2,7 +2,6 @@
 
 use std::{cmp::Reverse, sync::Arc};
 
-use jiff::Timestamp;
 use mainstay_core::{
     cause::{Effect, EffectKind, PodKind},
     health::HealthState,
@@ -300,7 +299,7 @@ impl<'a> PolicyOutages<'a> {
     }
 
     fn time_of(&self, at: Mono) -> Time {
-        Time(Timestamp::from_second(self.now.wall_of(at).0.div_euclid(1000)).unwrap_or_default())
+        self.now.wall_of(at).to_time()
     }
 }
 

@@ -3,6 +3,8 @@
 
 use std::time::Duration;
 
+use jiff::Timestamp;
+use mainstay_resources::Time;
 use serde::{Deserialize, Serialize};
 
 /// Milliseconds of this process's monotonic clock.
@@ -53,10 +55,29 @@ impl Mono {
     }
 }
 
+impl Wall {
+    pub fn timestamp(self) -> Timestamp {
+        Timestamp::from_millisecond(self.0).unwrap_or_default()
+    }
+
+    /// As Kubernetes writes it: in whole seconds.
+    pub fn to_time(self) -> Time {
+        Time(Timestamp::from_second(self.0.div_euclid(1000)).unwrap_or_default())
+    }
+}
+
 /// How far a stored time may be ahead of the API server's clock (milliseconds): it may come from another API server.
 const AHEAD: u64 = 300_000;
 
 impl Server {
+    pub fn of(time: &Time) -> Self {
+        Self(time.0.as_millisecond())
+    }
+
+    pub fn timestamp(self) -> Timestamp {
+        Wall(self.0).timestamp()
+    }
+
     /// Whether the time of a past event is so far ahead that it comes from a wrong clock.
     pub const fn is_of_the_future(self, now: Self) -> bool {
         self.since(now) > AHEAD

@@ -89,7 +89,7 @@ fn set_finalizers(read: &ObjectMeta, finalizers: &[&str]) -> Value {
 
 /// Writes a time into an annotation.
 pub async fn note_time(actuator: &Client, object: &NodeRemediation, key: &str, at: Server) -> Result<(), Failed> {
-    let at = jiff::Timestamp::from_millisecond(at.0).unwrap_or(jiff::Timestamp::UNIX_EPOCH);
+    let at = at.timestamp();
     let patch = json!({"metadata": {"uid": object.metadata.uid, "annotations": {key: at}}});
     merge(actuator, "annotate a remediation", &object.metadata, patch).await
 }

@@ -3,7 +3,6 @@
 //! By a strategic merge patch, which merges conditions by their type: any other patch would have to contain, and could
 //! overwrite, the kubelet's conditions.
 
-use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Client, Resource,
@@ -25,7 +24,7 @@ const PAGE: u32 = 200;
 /// Opens or closes the readiness gate, if the pod has not changed. One write sets the state, the policy and the time.
 pub(super) async fn turn(actuator: &Client, order: &RotationOrder) -> Outcome {
     let (status, reason) = if order.serves { ("True", readiness::IN) } else { ("False", readiness::OUT) };
-    let at = Timestamp::from_millisecond(order.now.0).unwrap_or(Timestamp::UNIX_EPOCH);
+    let at = order.now.timestamp();
     let patch = json!({
         // Preconditions: another version is a conflict, and the uid of an object never changes.
         "metadata": {"uid": order.uid, "resourceVersion": order.resource_version},

@@ -6,7 +6,7 @@ use mainstay_core::cause::Cause;
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, report, uninstall};
+use super::{context::Context, uninstall};
 use crate::{
     cluster::{Failed, active_alerts::AlertList, watch::Key},
     notify::StoredAlert,
@@ -74,7 +74,7 @@ async fn update(
     }
     let now = ctx.now();
     *uninstalling = uninstall::is_under_way(listed.uninstalled_at, now.server);
-    ctx.notifier.set_uninstalling(*uninstalling, report::timestamp(now.wall));
+    ctx.notifier.set_uninstalling(*uninstalling, now.wall.timestamp());
     if Some(outline(&ctx.notifier.active())) != *stored {
         let _ = timeout(ACCEPTED_WITHIN, ctx.notifier.idle()).await;
     }
@@ -103,7 +103,7 @@ fn wake_owner(ctx: &Context, owner: &str) {
         ["group", namespace, name] if ctx.stores.failover.is_some() => {
             queues.groups.push(key(namespace, name), now);
         }
-        ["group", ..] => ctx.notifier.end_all(owner, report::timestamp(ctx.now().wall)),
+        ["group", ..] => ctx.notifier.end_all(owner, ctx.now().wall.timestamp()),
         ["network", name] => queues.networks.push(name.into(), now),
         _ => {}
     }

@@ -13,7 +13,7 @@ use mainstay_analysis::{
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, reported::Cause};
 
-use super::{context::Context, report::timestamp};
+use super::context::Context;
 use crate::server::{IncidentEnd, Metrics};
 
 const EVERY: Duration = Duration::from_secs(30);
@@ -32,7 +32,7 @@ pub(super) async fn follow(ctx: Arc<Context>) {
     let (mut counted_until, mut counted) = (None, BTreeMap::new());
     loop {
         tokio::time::sleep(EVERY).await;
-        let now = timestamp(mainstay_core::signal::Wall(ctx.now().server.0));
+        let now = ctx.now().server.timestamp();
         let until = now.saturating_sub(SETTLES_WITHIN).unwrap_or(now);
         // Only the leader counts, so that the replicas can be added up.
         if let Some(from) = counted_until.filter(|_| ctx.leads()) {

@@ -22,12 +22,12 @@ pub async fn reconcile(ctx: Arc<Context>, name: String) -> Option<u64> {
     }
     let now = ctx.now();
     if ctx.is_of_another_shard(&name) {
-        ctx.notifier.end_all(&report::network_owner(&name), report::timestamp(now.wall));
+        ctx.notifier.end_all(&report::network_owner(&name), now.wall.timestamp());
         return ctx.stores.networks.get("", &name).map(|_| TICK);
     }
     let Some(object) = ctx.stores.networks.get("", &name) else {
         let Some(invalid) = ctx.stores.networks.unreadable("", &name) else {
-            ctx.notifier.end_all(&report::network_owner(&name), report::timestamp(now.wall));
+            ctx.notifier.end_all(&report::network_owner(&name), now.wall.timestamp());
             return None;
         };
         // Its allowed namespaces are unknown: only its owner, or an installation for all namespaces, writes its status.

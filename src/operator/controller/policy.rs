@@ -48,7 +48,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         ctx.known.written_at.lock().remove(&key);
         ctx.known.growth_trials.forget(&key);
         let Some(invalid) = ctx.stores.policies.unreadable(&key.namespace, &key.name) else {
-            ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
+            ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), now.wall.timestamp());
             return None;
         };
         if ctx.installation.shards.own.is_none() {
@@ -57,7 +57,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
         return Some(TICK);
     };
     if ctx.is_of_another_shard(&object.spec.network) {
-        ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), report::timestamp(now.wall));
+        ctx.notifier.end_all(&report::owner(&key.namespace, &key.name), now.wall.timestamp());
         return Some(TICK);
     }
     let object = ctx.reports.complete_policy(&key, object);
@@ -438,8 +438,7 @@ pub async fn sweep(ctx: &Context) {
         let slot = (entry.metadata.namespace.clone(), spec.policy.uid.clone(), spec.target.slot.clone());
         let place = seen.entry(slot.clone()).or_default();
         *place += 1;
-        let born = entry.metadata.creation_timestamp.as_ref().map_or(now.0, |time| time.0.as_millisecond());
-        let old = now.since(Server(born)) > AGE;
+        let old = now.since(entry.metadata.creation_timestamp.as_ref().map_or(now, Server::of)) > AGE;
         // Later pods of the replica get their memory limit or their image from it, and no data that were of no use.
         let step = Step::of(&spec.action);
         let outlasts_the_pod = (matches!(step, Step::Memory | Step::Resync) || step.changes_the_image())

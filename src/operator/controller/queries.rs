@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use mainstay_core::fleet::TargetKey;
 use mainstay_core::{
     policy::{Policy, Source, SourceKind},
-    signal::{Mono, Poll, Signal, Unknown},
+    signal::{Mono, Poll, Signal, Unknown, Value},
 };
 use mainstay_net::Client;
 use mainstay_telemetry::{History, ProbeKey, Prometheus, Query};
@@ -95,13 +95,7 @@ async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sende
         let reported = match server(&ctx, &client, name).await {
             Ok((server, text)) => server.ask(&query(text), &names, ctx.clock.as_ref()).await,
             Err(why) => {
-                let now = ctx.clock.mono();
-                let poll = Poll {
-                    asked_at: now,
-                    observed_at: now,
-                    values: vec![(*signal, Err(Unknown::OurSide(why)))],
-                    ..Poll::default()
-                };
+                let poll = poll_with(*signal, Err(Unknown::OurSide(why)), ctx.clock.mono());
                 names.iter().map(|name| (name.clone(), poll.clone())).collect()
             }
         };
@@ -115,29 +109,22 @@ async fn ask(ctx: Arc<Context>, client: Client, wanted: Wanted, out: mpsc::Sende
     }
 }
 
+fn poll_with(signal: Signal, value: Result<Value, Unknown>, at: Mono) -> Poll {
+    Poll { asked_at: at, observed_at: at, values: vec![(signal, value)], ..Poll::default() }
+}
+
 /// How far back the history is loaded.
 const HISTORY: Duration = Duration::from_secs(3600);
 
 fn remember(ctx: &Context, policy: &Key, source: &Source, signal: Signal, history: &History) {
-    let (now, wall) = (ctx.clock.mono(), ctx.clock.wall());
+    let now = ctx.now();
     for (name, uid) in ctx.fleet().pods_of(policy) {
         let Some(points) = history.get(&name) else { continue };
-        let polls: Vec<Poll> = points
-            .iter()
-            .map(|(at, value)| {
-                let ago = u64::try_from(wall.0.saturating_sub(at.0)).unwrap_or(0);
-                let at = Mono(now.0.saturating_sub(ago));
-                Poll {
-                    asked_at: at,
-                    observed_at: at,
-                    values: vec![(signal, Ok(value.clone()))],
-                    ..Poll::default()
-                }
-            })
-            .collect();
+        let polls: Vec<_> =
+            points.iter().map(|(at, value)| poll_with(signal, Ok(value.clone()), now.mono_of(*at))).collect();
         let target = TargetKey { policy: policy.clone(), uid };
-        ctx.fleet().remember(&target, &source.name, &polls, now);
-        ctx.queues.policies.push(policy.clone(), now);
+        ctx.fleet().remember(&target, &source.name, &polls, now.mono);
+        ctx.queues.policies.push(policy.clone(), now.mono);
     }
 }
 

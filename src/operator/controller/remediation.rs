@@ -345,7 +345,7 @@ impl<'a> RunningRemediation<'a> {
 
 /// When it was created, by the clock of the API server that stored it.
 fn stamped(object: &NodeRemediation) -> Server {
-    Server(object.metadata.creation_timestamp.as_ref().map_or(0, |time| time.0.as_millisecond()))
+    object.metadata.creation_timestamp.as_ref().map_or_default(Server::of)
 }
 
 /// Queues each changed remediation, and what may have waited for it.

@@ -15,7 +15,7 @@ use mainstay_resources::{
 
 use super::{
     context::Context,
-    report::{NewCondition, alert_labels, condition, timestamp},
+    report::{NewCondition, alert_labels, condition},
 };
 use crate::{
     cluster::{Failed, active_alerts::AlertList, uninstall::write_conditions},
@@ -38,7 +38,7 @@ pub fn find_mark(conditions: &[Condition]) -> Option<(ConditionReason, Server)> 
     let ready = ConditionType::Ready.find(conditions)?;
     let reason = ConditionReason::parse(&ready.reason)?;
     matches!(reason, ConditionReason::Uninstalling | ConditionReason::Uninstalled)
-        .then(|| (reason, Server(ready.last_transition_time.0.as_millisecond())))
+        .then(|| (reason, Server::of(&ready.last_transition_time)))
 }
 
 /// Writes that the group is not ready, and that it is unknown from now on whether it signs.
@@ -71,7 +71,7 @@ pub(super) async fn report(ctx: &Context, group: &FailoverGroup) -> bool {
     let page = build_page(ctx, group, Wall(marked_at.0));
     if !is_under_way(begun_at, now.server) {
         if !ctx.is_foreign(&group.spec.network) {
-            ctx.notifier.resolve_lasting(page, timestamp(now.wall));
+            ctx.notifier.resolve_lasting(page, now.wall.timestamp());
         }
         return false;
     }
@@ -99,7 +99,7 @@ fn build_page(ctx: &Context, group: &FailoverGroup, since: Wall) -> Alert {
             (AlertLabel::Namespace, namespace),
             (AlertLabel::Group, name),
         ]),
-        ..Notice::blank(Severity::Page, timestamp(since))
+        ..Notice::blank(Severity::Page, since.timestamp())
     };
     Alert { sinks: ctx.choose_sinks(&group.metadata, &group.spec.notify), notice }
 }

@@ -28,7 +28,7 @@ use mainstay_net::ServeError;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, report::timestamp};
+use super::context::Context;
 use crate::{
     cluster::{read_stop, watch::Key},
     dashboard::{
@@ -184,7 +184,7 @@ impl Source {
         });
         State {
             relayers: relayers.collect(),
-            now: timestamp(now.wall),
+            now: now.wall.timestamp(),
             networks: stores.networks.list(),
             policies: stores.policies.list(),
             remediations: stores.remediations.list(),
@@ -284,7 +284,7 @@ impl dashboard::Source for Source {
                 let forecasts = findings.forecasts.iter().filter(|of| of.pod == pod);
                 details.forecasts = forecasts.map(|of| (of.goal.event.clone(), of.arrival)).collect();
                 let anomalies = findings.anomalies.iter().filter(|of| of.pod == pod);
-                details.anomalies = anomalies.map(|of| (timestamp(of.at), of.sentence())).collect();
+                details.anomalies = anomalies.map(|of| (of.at.timestamp(), of.sentence())).collect();
             }
             if let Some((network, address)) = signer {
                 self.blocks.update(&self.ctx, &network).await;
@@ -297,5 +297,5 @@ impl dashboard::Source for Source {
 
 /// In whole seconds, so that a page stays the same although the two clocks are read one after the other.
 fn time_of(now: Now, at: Mono) -> Timestamp {
-    timestamp(Wall(now.wall_of(at).0 / 1000 * 1000))
+    Wall(now.wall_of(at).0 / 1000 * 1000).timestamp()
 }

@@ -16,10 +16,7 @@ use mainstay_signing::{
 use super::{memory::Watched, names::own_name, state::Controller};
 use crate::{
     cluster::{Failed, watch::Key},
-    controller::{
-        context::Context,
-        report::{alert_labels, timestamp},
-    },
+    controller::{context::Context, report::alert_labels},
     notify::{Alert, Notice, Severity},
 };
 
@@ -125,7 +122,7 @@ pub fn update(
             notices.iter().map(alert).collect(),
             Vec::new(),
             |_| false,
-            timestamp(now.wall),
+            now.wall.timestamp(),
         );
     };
     if of.ctx.leads() {
@@ -141,7 +138,7 @@ pub fn update(
             silence.filter(|_| memory.silent_since.is_none() && memory.signatures.are_on_chain == Some(true))
             && notices.iter().all(|notice| notice.dedupe_key != *key)
         {
-            of.ctx.notifier.end(key, timestamp(now.wall));
+            of.ctx.notifier.end(key, now.wall.timestamp());
         }
     }
 }
@@ -169,12 +166,12 @@ pub fn update_without_leader(of: &Controller, key: &Key, silent_since: Option<Mo
     };
     let epoch = status.epoch.and_then(|epoch| epoch.try_into().ok());
     let is_due = silent_since.is_some_and(|since| now.mono.since(since) >= SILENT);
-    let mut notices = Vec::from_iter(is_due.then(|| notice(&group, epoch, &alert, timestamp(now.wall))));
+    let mut notices = Vec::from_iter(is_due.then(|| notice(&group, epoch, &alert, now.wall.timestamp())));
     keep_keys(&mut notices, &ctx.notifier.list_open(&owner(key)));
     let sinks = ctx.choose_sinks(&group.metadata, &group.spec.notify);
     let firing = notices.into_iter().map(|notice| Alert { sinks: sinks.clone(), notice }).collect();
     let goes_on = |key: &str| silent_since.is_some() || find_kind(key) != alert.kind.name();
-    ctx.notifier.sync(&owner(key), firing, Vec::new(), goes_on, timestamp(now.wall));
+    ctx.notifier.sync(&owner(key), firing, Vec::new(), goes_on, now.wall.timestamp());
     Some(WITHOUT_LEADER)
 }
 
@@ -239,7 +236,7 @@ fn firing(
     if status.is_err() && memory.alerts.iter().any(|alert| alert.severity == Severity::Page || silent < SILENT) {
         return None;
     }
-    let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), timestamp(now.wall));
+    let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), now.wall.timestamp());
     let key = memory.key.problem().map(|why| {
         let title = "another pod or identity has its key, or a member uses another key";
         FailoverAlert { kind: FailoverAlertKind::DuplicateKey, title, text: why.to_owned() }

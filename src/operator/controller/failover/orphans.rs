@@ -32,7 +32,7 @@ use crate::{
         unreadable,
         watch::{Invalid, Key},
     },
-    controller::{context::Context, report},
+    controller::context::Context,
 };
 
 /// Stands for the orders of a namespace that no group carries out.
@@ -61,7 +61,7 @@ pub async fn clean_up(of: &Controller, key: &Key) -> Option<u64> {
             .is_some_and(|record| matches!(record.hand_over, HandOver::Launcher(..)) && record.holder().is_some())
     };
     let Some(identity) = stores.identities.list().into_iter().filter(of_group).max_by_key(launched) else {
-        ctx.notifier.end_all(&alerts::owner(key), report::timestamp(ctx.now().wall));
+        ctx.notifier.end_all(&alerts::owner(key), ctx.now().wall.timestamp());
         return None;
     };
     let name = identity.metadata.name.clone()?;

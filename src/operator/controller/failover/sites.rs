@@ -34,7 +34,7 @@ use crate::{
         signing::{Identity, read_identity},
         sites,
     },
-    controller::{context::Context, report::timestamp},
+    controller::context::Context,
 };
 
 /// The arbiter is not watched (milliseconds).
@@ -215,7 +215,7 @@ impl Site {
         let (report, now) = (report.with_orders(&seen.facts, decision), ctx.now());
         if memory.reported.as_ref().is_none_or(|(last, at)| *last != report || now.mono.since(*at) >= REPORT_EVERY)
         {
-            sites::write_report(&self.arbiter, group, &self.name, &report, timestamp(now.wall)).await?;
+            sites::write_report(&self.arbiter, group, &self.name, &report, now.wall.timestamp()).await?;
             memory.reported = Some((report, now.mono));
         }
         Ok(())

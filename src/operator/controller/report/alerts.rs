@@ -13,7 +13,7 @@ use mainstay_resources::{
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
-use super::{step_alerts, timestamp};
+use super::step_alerts;
 use crate::{
     cluster::{clients::Skew, journal},
     controller::context::Context,
@@ -121,7 +121,7 @@ pub(super) async fn of_policy(
     let in_delivery: BTreeSet<_> = journal.iter().filter_map(|of| step_alerts::find_key_in_delivery(of)).collect();
     let id = &snapshot.policy.id;
     let keep = |key: &str| in_delivery.contains(key);
-    ctx.notifier.sync(&owner(&id.namespace, &id.name), firing, over, keep, timestamp(now.wall));
+    ctx.notifier.sync(&owner(&id.namespace, &id.name), firing, over, keep, now.wall.timestamp());
     for object in
         journal.iter().filter(|entry| ctx.leads() && step_alerts::has_ended_for_good(entry, snapshot, now))
     {
@@ -141,7 +141,7 @@ pub(super) fn update(
     now: Now,
 ) {
     if ctx.alerts() {
-        ctx.notifier.sync(owner, firing, over, |_| others, timestamp(now.wall));
+        ctx.notifier.sync(owner, firing, over, |_| others, now.wall.timestamp());
     }
 }
 
@@ -150,7 +150,7 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let sender = ctx.installation.shards.qualified(&ctx.installation.name);
-    let since = ctx.notifier.list_open("clocks").first().map_or(timestamp(now.wall), |(_, since)| *since);
+    let since = ctx.notifier.list_open("clocks").first().map_or(now.wall.timestamp(), |(_, since)| *since);
     let notice = Notice {
         dedupe_key: format!("{sender}/{}", ConditionType::ClockSkew.name()),
         title: "clocks of the cluster differ".into(),
@@ -160,7 +160,7 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     };
     let alert = Alert { sinks: sinks.into_iter().collect(), notice };
     let firing = skew.is_any().then_some(alert).into_iter().collect();
-    ctx.notifier.sync("clocks", firing, Vec::new(), |_| false, timestamp(now.wall));
+    ctx.notifier.sync("clocks", firing, Vec::new(), |_| false, now.wall.timestamp());
 }
 
 pub fn alert_labels<const N: usize>(labels: [(AlertLabel, String); N]) -> BTreeMap<String, String> {

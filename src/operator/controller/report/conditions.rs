@@ -1,7 +1,6 @@
 //! Conditions whose transition time changes only with their status.
 
-use jiff::Timestamp;
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{health::span, signal::Wall};
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 
@@ -42,7 +41,7 @@ pub fn condition(known: &[Condition], condition: NewCondition, generation: Optio
         reason: condition.reason.name().to_owned(),
         message: condition.message,
         observed_generation: generation,
-        last_transition_time: before.map_or_else(|| time(now), |before| before.last_transition_time.clone()),
+        last_transition_time: before.map_or_else(|| now.to_time(), |before| before.last_transition_time.clone()),
     }
 }
 
@@ -76,11 +75,6 @@ pub(super) fn countdown(left: u64) -> String {
     if left < 120_000 { "less than 2 min".into() } else { span(left) }
 }
 
-/// A wall time as Kubernetes writes it: whole seconds.
-pub(super) fn time(at: Wall) -> Time {
-    Time(Timestamp::from_second(at.0.div_euclid(1000)).unwrap_or(Timestamp::UNIX_EPOCH))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -98,6 +92,6 @@ mod tests {
         assert_eq!(same.last_transition_time, first.last_transition_time);
         assert_eq!(same.observed_generation, Some(2));
         let flipped = condition(&[same], new(false), Some(2), Wall(9_999));
-        assert_eq!(flipped.last_transition_time, time(Wall(9_000)));
+        assert_eq!(flipped.last_transition_time, Wall(9_000).to_time());
     }
 }

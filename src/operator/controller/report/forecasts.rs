@@ -5,10 +5,7 @@ use mainstay_analysis::foresight::{Findings, Forecast};
 use mainstay_core::signal::Wall;
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 
-use super::{
-    conditions::{MOST, NewCondition, listed, message_of},
-    timestamp,
-};
+use super::conditions::{MOST, NewCondition, listed, message_of};
 
 /// Begins the last part of a message with forecasts.
 const AS_OF: &str = "; as of ";
@@ -28,7 +25,7 @@ pub(super) fn conditions(findings: Option<&Findings>, known: &[Condition], now: 
             None => before?.to_owned(),
             Some(findings) if kind == ConditionType::Anomalous => {
                 listed(findings.anomalies.iter().rev().filter(|of| of.alerts()).map(|of| {
-                    format!("{}: {} at {}", of.pod, of.sentence(), timestamp(of.at).strftime("%H:%M UTC"))
+                    format!("{}: {} at {}", of.pod, of.sentence(), of.at.timestamp().strftime("%H:%M UTC"))
                 }))?
             }
             Some(findings) => {
@@ -57,5 +54,5 @@ fn forecasts(forecasts: &[&Forecast], before: Option<&str>, now: Wall) -> Option
                 && (forecasts.len() > MOST || forecasts.iter().all(|of| known.contains(&subject(of))))
         })
     };
-    Some(before.filter(is_current).map_or_else(|| format!("{list}{AS_OF}{:.0}", timestamp(now)), str::to_owned))
+    Some(before.filter(is_current).map_or_else(|| format!("{list}{AS_OF}{:.0}", now.timestamp()), str::to_owned))
 }

@@ -7,7 +7,7 @@ use mainstay_core::{
     incident::{self, Handling, LONGEST_PATIENCE, Outages},
     plan::{
         Decision, Guard, Refusal, Step,
-        steps::{acted_at, standby},
+        steps::{acted_at, changed_at, standby},
     },
     policy::Policy,
     signal::{Now, Server},
@@ -66,11 +66,11 @@ pub(super) fn list_handling<'a>(
     }
     for entry in journal {
         let Some(outage) = outages.of(&entry.spec.target.slot) else { continue };
-        let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
+        let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server, Server::of);
         // An approval may come long after the creation.
         let is_untaken = entry.phase() == Phase::Pending
             || (entry.phase() == Phase::Acting && snapshot.policy.mode != Mode::Approve);
-        let is_stuck = is_untaken && now.server.since(Server(created)) > BEGINS_WITHIN;
+        let is_stuck = is_untaken && now.server.since(created) > BEGINS_WITHIN;
         let step = Step::of(&entry.spec.action);
         if step.resizes() {
             if is_repaired_by_resize(snapshot, entry, now) {
@@ -87,11 +87,8 @@ pub(super) fn list_handling<'a>(
             // A shorter verification ends by itself now, and the next step may follow.
             let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
             let patience = LONGEST_PATIENCE + if is_long { 0 } else { USUAL_GRACE + NEXT_STEP_WITHIN };
-            let restarted_at = entry
-                .status
-                .as_ref()
-                .and_then(|status| status.acted_at)
-                .filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
+            let restarted_at =
+                acted_at(entry).filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
             // A validator that has caught up and still misses blocks will not recover by more waiting.
             let new_pod = snapshot
                 .targets
@@ -115,7 +112,7 @@ pub(super) fn list_handling<'a>(
             };
             let patience =
                 if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
-            let is_late = restarted_at.is_some_and(|at| now.server.since(Server(at)) >= patience);
+            let is_late = restarted_at.is_some_and(|at| now.server.since(at) >= patience);
             handling.insert(
                 entry.spec.target.slot.as_str(),
                 if is_late { Handling::Verifying } else { Handling::Repairing },
@@ -173,7 +170,7 @@ fn awaits_trial(
 /// Whether its own restart has failed, and that of a pod which it needs has just begun.
 fn tries_partner(ctx: &Context, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {
     let is_trial = |entry: &Arc<NodeRemediation>| {
-        let created = entry.metadata.creation_timestamp.as_ref().map(|at| Server(at.0.as_millisecond()));
+        let created = entry.metadata.creation_timestamp.as_ref().map(Server::of);
         entry.spec.action.restart.is_some()
             && entry.metadata.namespace.as_ref() == Some(&policy.id.namespace)
             && policy.needs.iter().any(|need| need.policy == entry.spec.policy.name)
@@ -195,18 +192,16 @@ fn fetches_state(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> bool {
 fn is_repaired_by_resize(snapshot: &PolicySnapshot, entry: &NodeRemediation, now: Now) -> bool {
     let mut targets = snapshot.targets.iter().filter(|target| target.facts.slot == entry.spec.target.slot);
     let is_short = |cause| matches!(cause, Cause::DiskFull | Cause::OutOfMemory | Cause::Starting);
-    let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server.0, |at| at.0.as_millisecond());
+    let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server, Server::of);
     !entry.phase().is_final()
         && entry.spec.action.pull.is_none()
-        && now.server.since(acted_at(entry).unwrap_or(Server(created))) < LONGEST_PATIENCE
+        && now.server.since(acted_at(entry).unwrap_or(created)) < LONGEST_PATIENCE
         && targets.any(|of| of.facts.outage.diagnosis.as_ref().is_some_and(|found| is_short(found.cause)))
 }
 
 /// Its concurrency lock is released only after its end is written.
 fn has_just_failed(entry: &NodeRemediation, now: Now) -> bool {
-    let ended = entry.status.as_ref().and_then(|status| status.timeline.last());
-    entry.phase() == Phase::Failed
-        && ended.is_some_and(|last| now.server.since(Server(last.at.0.as_millisecond())) < NEXT_STEP_WITHIN)
+    entry.phase() == Phase::Failed && changed_at(entry).is_some_and(|at| now.server.since(at) < NEXT_STEP_WITHIN)
 }
 
 fn awaits_lock(decided: &[Decided<'_>], replica: &str) -> bool {

@@ -43,11 +43,6 @@ pub use step_texts::current_page;
 pub use unreadable::{unreadable_group, unreadable_network, unreadable_policy};
 pub use writer::{Writer, write_reports};
 
-/// A wall time for notices.
-pub fn timestamp(at: mainstay_core::signal::Wall) -> jiff::Timestamp {
-    jiff::Timestamp::from_millisecond(at.0).unwrap_or(jiff::Timestamp::UNIX_EPOCH)
-}
-
 /// Writes a status if it differs from the cached one. A failure is only logged: the next reconcile writes it again.
 pub(in crate::controller) async fn show<K, S>(
     ctx: &Context,

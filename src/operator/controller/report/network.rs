@@ -17,8 +17,8 @@ use mainstay_resources::{
 use super::{
     alert_texts,
     alerts::{Subject, alert_labels, update},
-    conditions::{NewCondition, condition, present, time},
-    forecasts, governance, refresh, timestamp, upgrades, witnesses,
+    conditions::{NewCondition, condition, present},
+    forecasts, governance, refresh, upgrades, witnesses,
 };
 use crate::{controller::context::Context, notify::Severity};
 
@@ -85,7 +85,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
                 height: i64::try_from(head.height).unwrap_or(i64::MAX),
                 risen_at: has_height(head.height)
                     .and_then(|of| of.risen_at.clone())
-                    .or(head.rise().map(|at| time(now.wall_of(at)))),
+                    .or(head.rise().map(|at| now.wall_of(at).to_time())),
                 agree: i32::try_from(head.agree).unwrap_or(i32::MAX),
                 of: i32::try_from(head.of).unwrap_or(i32::MAX),
             })
@@ -258,7 +258,7 @@ fn alert(
         }
         if let Some((alert, account)) = active.first_mut().zip(account) {
             alert_texts::classify(&mut alert.notice, &account);
-            (alert.notice.title, alert.notice.text) = (account.title(), account.to_text(timestamp(now.wall)));
+            (alert.notice.title, alert.notice.text) = (account.title(), account.to_text(now.wall.timestamp()));
         }
         firing.extend(active);
         over.extend(ended);

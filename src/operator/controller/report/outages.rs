@@ -24,9 +24,9 @@ use mainstay_resources::{
 use super::{
     Decided, alert_texts,
     alerts::{Subject, alert_labels},
-    conditions::{NewCondition, time},
+    conditions::NewCondition,
     incidents::{Incidents, list_groups},
-    refresh, step_alerts, step_texts, timestamp,
+    refresh, step_alerts, step_texts,
 };
 use crate::{
     cluster,
@@ -196,14 +196,14 @@ pub(super) fn review(
         journal,
     );
     let incidents = described.list();
-    let paged = note_pages(&known.paged_incidents, &incidents, &time(now.wall));
+    let paged = note_pages(&known.paged_incidents, &incidents, &now.wall.to_time());
     let mut incidents: Vec<_> = incidents.into_iter().map(|(incident, _)| incident).collect();
     refresh::keep_times(&mut incidents, &known.incidents);
     let write = |mut alert: Alert, account: &Account, outage: Option<&Outage>| {
         alert.notice.quote = outage.and_then(quote_log);
         alert.notice.title = account.title();
         alert.notice.text =
-            alert_texts::describe(account, &policy.id.namespace, &policy.id.name, timestamp(now.wall));
+            alert_texts::describe(account, &policy.id.namespace, &policy.id.name, now.wall.timestamp());
         alert_texts::classify(&mut alert.notice, account);
         alert
     };
@@ -227,7 +227,7 @@ pub(super) fn review(
             // The author of a request chooses its sinks, and may have no right to read logs.
             alert.notice.quote = outage.filter(|_| !entry.spec.by_hand()).and_then(quote_log);
             if let Some(account) = described.describe_replica(&entry.spec.target.slot, &paged) {
-                step_texts::write(&mut alert.notice, entry, &account, timestamp(now.wall));
+                step_texts::write(&mut alert.notice, entry, &account, now.wall.timestamp());
             }
             firing.push(alert);
         }
@@ -238,7 +238,7 @@ pub(super) fn review(
     let about_policy =
         |key: &str, since, cause| subject.notice(key, (Severity::Page, title), String::new(), since, cause);
     for (key, page) in outages.shared_pages() {
-        let mut alert = about_policy(key, timestamp(now.wall_of(page.since)), Some(page.diagnosis.cause));
+        let mut alert = about_policy(key, now.wall_of(page.since).timestamp(), Some(page.diagnosis.cause));
         let has_it =
             |replica: &String| outages.of(replica).is_some_and(|outage| outage.page.shared_key() == Some(key));
         let mut own = incidents
@@ -331,7 +331,7 @@ pub(super) fn find_quote(ctx: &Context, object: &NodeRemediation) -> Option<Stri
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {
     // The two clocks are read one after the other, so the same instant may fall into another second.
-    let since = time(now.wall_of(outage.since));
+    let since = now.wall_of(outage.since).to_time();
     let is_same =
         |of: &&OutageStatus| of.replica == replica && of.since.0.as_second().abs_diff(since.0.as_second()) < 3;
     let diagnosis = if outage.is_paged() { &outage.diagnosis } else { &outage.current };

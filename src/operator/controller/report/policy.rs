@@ -21,7 +21,7 @@ use mainstay_resources::{
 use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
-    conditions::{NewCondition, condition, listed, time},
+    conditions::{NewCondition, condition, listed},
     forecasts, limitations, outages, refresh, repairs, rollouts, unnoticed,
 };
 use crate::controller::{
@@ -100,7 +100,7 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
         cause_message: diagnosis.map_or_default(|of| of.evidence.clone()),
         advice: diagnosis.map_or_default(|of| of.advise(pod_kind)),
         verdict: health.kind.name().to_owned(),
-        since: Some(time(now.wall_of(health.since))),
+        since: Some(now.wall_of(health.since).to_time()),
         evidence: evidence.chars().take(MOST_TEXT).collect(),
         next: String::new(),
         guard: String::new(),
@@ -111,7 +111,7 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
         lost_time: i32::try_from(decided.target.lost_time.as_secs())
             .ok()
             .filter(|seconds| *seconds > 0)
-            .map(|seconds| LostTime { seconds, until: time(now.wall) }),
+            .map(|seconds| LostTime { seconds, until: now.wall.to_time() }),
     };
     match &decided.decision {
         Decision::Nothing => {
@@ -125,7 +125,7 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
             refusal.step.map_or("", Step::name).clone_into(&mut status.next);
             refusal.guard.name().clone_into(&mut status.guard);
             status.guard_message = refusal.held.why.chars().take(MOST_TEXT).collect();
-            status.until = refusal.held.until.map(|until| time(now.wall_of(until)));
+            status.until = refusal.held.until.map(|until| now.wall_of(until).to_time());
             let holding = refusal.results.iter().filter_map(|said| Some((said.guard, said.held.as_ref()?)));
             status.holding = holding.take(MOST_GUARDS).map(|(guard, held)| holds(guard, held, now)).collect();
         }
@@ -137,7 +137,7 @@ fn holds(guard: Guard, held: &Blocked, now: Now) -> HeldGuard {
     HeldGuard {
         guard: guard.name().to_owned(),
         message: held.why.chars().take(MOST_GUARD_TEXT).collect(),
-        until: held.until.map(|until| time(now.wall_of(until))),
+        until: held.until.map(|until| now.wall_of(until).to_time()),
     }
 }
 
@@ -215,7 +215,7 @@ pub async fn policy(
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
     let (firing, over) =
         subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &list_alerted_conditions(object), now);
-    ctx.notifier.end(&subject.key(ConditionType::Invalid.name()), super::timestamp(now.wall));
+    ctx.notifier.end(&subject.key(ConditionType::Invalid.name()), now.wall.timestamp());
     let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
     let written_at = ctx.known.written_at.lock().get(&Key::of(policy)).copied();
@@ -363,7 +363,7 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         .get("", &object.spec.network)
         .is_some_and(|of| of.spec.allowed_namespaces.contains(&namespace));
     if ctx.stores.lacks_network(&object.spec.network) {
-        ctx.notifier.end_all(&owner, super::timestamp(now.wall));
+        ctx.notifier.end_all(&owner, now.wall.timestamp());
     } else if excluded.is_some() || is_allowed {
         let alerts = Subject::of_policy(ctx, object).alerts(
             &alert_texts::POLICY,

@@ -2,7 +2,6 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::Resource;
 use mainstay_core::{
@@ -34,15 +33,9 @@ const MOST_TEXT: usize = 1024;
 /// The status after a journal entry.
 pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> NodeRemediationStatus {
     let mut status = object.status.clone().unwrap_or_default();
-    let at = Timestamp::from_millisecond(now.0).unwrap_or(Timestamp::UNIX_EPOCH);
     if status.timeline.len() < MOST_TRANSITIONS {
-        let reason = entry.reason.clone();
-        status.timeline.push(Transition {
-            phase: entry.phase,
-            at: Time(at),
-            reason,
-            other: OtherFields::default(),
-        });
+        let (at, reason) = (Time(now.timestamp()), entry.reason.clone());
+        status.timeline.push(Transition { phase: entry.phase, at, reason, other: OtherFields::default() });
     }
     NodeRemediationStatus {
         phase: entry.phase,
@@ -143,7 +136,7 @@ fn send_message(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now
     if spec.action.pull.is_some() {
         return;
     }
-    let notice = super::step_texts::message(ctx, object, super::timestamp(now.wall));
+    let notice = super::step_texts::message(ctx, object, now.wall.timestamp());
     // Not awaited: the notifier retries by itself.
     drop(ctx.notifier.send(&sinks, notice));
 }
@@ -158,7 +151,7 @@ pub(super) fn send_summary(ctx: &Context, incident: &str, journal: &[Arc<NodeRem
     };
     let sinks = ctx.notifier.select(sinks(ctx, last), Messages::PerIncident);
     if !sinks.is_empty() {
-        drop(ctx.notifier.send(&sinks, super::step_texts::summary(last, &steps, super::timestamp(now.wall))));
+        drop(ctx.notifier.send(&sinks, super::step_texts::summary(last, &steps, now.wall.timestamp())));
     }
 }
 

@@ -3,7 +3,8 @@
 use mainstay_core::{
     health::HealthState,
     incident::{Outage, Page},
-    signal::{Now, Server},
+    plan::steps::changed_at,
+    signal::Now,
     snapshot::{PolicySnapshot, TargetFacts, time_to_have_helped},
 };
 use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase, reported::RemediationReason};
@@ -39,8 +40,7 @@ pub(super) fn asks_for_page(
     outage: &Outage,
     now: Now,
 ) -> bool {
-    let last = entry.status.as_ref().and_then(|status| status.timeline.last());
-    let age = last.map_or(u64::MAX, |last| now.server.since(Server(last.at.0.as_millisecond())));
+    let age = changed_at(entry).map_or(u64::MAX, |at| now.server.since(at));
     let any = |test: &dyn Fn(&TargetFacts) -> bool| list_targets(entry, snapshot).any(test);
     let is_unhealthy = || any(&|facts| facts.health.kind == HealthState::Unhealthy);
     let stays_unknown = |facts: &TargetFacts| {

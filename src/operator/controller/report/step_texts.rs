@@ -37,7 +37,7 @@ pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
     let mut alert = page(object);
     alert.notice.quote = super::outages::find_quote(ctx, object);
     if let Some(account) = describe_outage_of(ctx, object) {
-        write(&mut alert.notice, object, &account, super::timestamp(ctx.now().wall));
+        write(&mut alert.notice, object, &account, ctx.now().wall.timestamp());
     }
     alert
 }

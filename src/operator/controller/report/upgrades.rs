@@ -12,7 +12,7 @@ use mainstay_resources::{
     reported::{ConditionReason, ConditionType},
 };
 
-use super::conditions::{NewCondition, countdown, listed, present, time};
+use super::conditions::{NewCondition, countdown, listed, present};
 use crate::{
     cluster,
     controller::{context::Context, policy::journal_of},
@@ -102,7 +102,7 @@ pub(super) fn status(network: &NetworkSnapshot, now: Now) -> [Option<UpgradeStat
         name: upgrade.name.clone(),
         height: i64::try_from(upgrade.height).unwrap_or(i64::MAX),
         without_halt: !upgrade.halts,
-        due_at: due_at.map(time),
+        due_at: due_at.map(Wall::to_time),
     };
     // In whole minutes, so that the status stays the same from one reconcile to the next.
     let due_at = Wall(now.wall_of(now.mono.plus(network.until_upgrade)).0 / 60_000 * 60_000);

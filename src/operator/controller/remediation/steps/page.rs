@@ -12,7 +12,7 @@ pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
     match running.ctx.notifier.fire(&owner, alert).await {
         Ok(Delivery::Delivered) => Outcome::Done,
         undelivered => {
-            running.ctx.notifier.end(&key, report::timestamp(running.ctx.now().wall));
+            running.ctx.notifier.end(&key, running.ctx.now().wall.timestamp());
             match undelivered {
                 Ok(Delivery::GaveUp { why }) => Outcome::Refused(format!("no sink accepted the alert: {why}")),
                 Ok(_) => Outcome::Refused("notify names no configured sink: the alert was not sent".into()),
