@@ -12,8 +12,12 @@ pub struct Key {
 }
 
 impl Key {
+    pub fn new(namespace: &str, name: &str) -> Self {
+        Self { namespace: namespace.to_owned(), name: name.to_owned() }
+    }
+
     pub fn of(policy: &Policy) -> Self {
-        Self { namespace: policy.id.namespace.clone(), name: policy.id.name.clone() }
+        Self::new(&policy.id.namespace, &policy.id.name)
     }
 }
 

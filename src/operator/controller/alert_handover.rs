@@ -97,11 +97,10 @@ fn outline(alerts: &[StoredAlert]) -> Outline {
 /// The reconciler of an object that is gone ends its alerts.
 fn wake_owner(ctx: &Context, owner: &str) {
     let (queues, now) = (&ctx.queues, ctx.clock.mono());
-    let key = |namespace: &str, name: &str| Key { namespace: namespace.into(), name: name.into() };
     match owner.split('/').collect::<Vec<_>>()[..] {
-        ["policy", namespace, name] => queues.policies.push(key(namespace, name), now),
+        ["policy", namespace, name] => queues.policies.push(Key::new(namespace, name), now),
         ["group", namespace, name] if ctx.stores.failover.is_some() => {
-            queues.groups.push(key(namespace, name), now);
+            queues.groups.push(Key::new(namespace, name), now);
         }
         ["group", ..] => ctx.notifier.end_all(owner, ctx.now().wall.timestamp()),
         ["network", name] => queues.networks.push(name.into(), now),

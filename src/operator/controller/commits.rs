@@ -51,7 +51,7 @@ pub(super) fn note_group(ctx: &Context, policy: &Policy) {
             .filter(|_| status.phase.as_deref() == Some(GroupPhase::Active.name()));
         let identity =
             status.identity.as_ref().and_then(|name| ctx.stores.failover.as_ref()?.identities.get("", name));
-        let key = Key { namespace: policy.id.namespace.clone(), name: step.group.clone() };
+        let key = Key::new(&policy.id.namespace, &step.group);
         let seen = ctx.known.signing_floors.lock().get(&key).copied();
         let seen = seen.filter(|(epoch, _)| status.epoch == i64::try_from(*epoch).ok()).map(|(_, floor)| floor);
         let record = at_arbiter.or(identity);

@@ -8,6 +8,7 @@ use std::{
     },
 };
 
+use kube::api::ObjectMeta;
 use mainstay_analysis::foresight::Foresight;
 use mainstay_core::{
     fleet::Fleet,
@@ -88,9 +89,7 @@ impl Queues {
             let untaken = journal
                 .get(&key.namespace, &key.name)
                 .filter(|entry| matches!(entry.phase(), Phase::Pending | Phase::Acting));
-            untaken.map_or(Priority::Low, |entry| {
-                of_policy(&Key { namespace: key.namespace.clone(), name: entry.spec.policy.name.clone() })
-            })
+            untaken.map_or(Priority::Low, |entry| of_policy(&Key::new(&key.namespace, &entry.spec.policy.name)))
         };
         Self {
             policies: Queue::with_priority(stores.prioritize_policies()),
@@ -128,7 +127,16 @@ pub struct Context {
     pub known: Known,
 }
 
+pub(super) fn key_of(object: &ObjectMeta) -> Key {
+    Key::new(object.namespace.as_deref().unwrap_or_default(), object.name.as_deref().unwrap_or_default())
+}
+
 impl Stores {
+    /// None while failover is disabled.
+    pub fn list_groups(&self) -> Vec<Arc<FailoverGroup>> {
+        self.failover.as_ref().map_or_default(|stores| stores.groups.list())
+    }
+
     /// Validators and signers lose money by the minute.
     pub fn prioritize_policies(&self) -> impl Fn(&Key) -> Priority + use<> {
         let policies = self.policies.clone();
@@ -326,7 +334,7 @@ impl Context {
     }
 
     /// The sinks that an object names, or else those of the installation that serve its namespace.
-    pub fn choose_sinks(&self, object: &kube::api::ObjectMeta, written: &[String]) -> Vec<String> {
+    pub fn choose_sinks(&self, object: &ObjectMeta, written: &[String]) -> Vec<String> {
         if !written.is_empty() {
             return written.to_vec();
         }

@@ -288,7 +288,7 @@ fn forecasts_and_anomalies(ctx: &Context, families: &mut Families<'_>) {
     }
     let forecasts_and_anomalies =
         policies.iter().map(|policy| labels(policy)).filter_map(|labels @ [_, namespace, name]| {
-            Some((labels, foresight.findings(&Key { namespace: namespace.into(), name: name.into() })?))
+            Some((labels, foresight.findings(&Key::new(namespace, name))?))
         });
     TARGET_FORECAST_SECONDS.write(families, |family| {
         for ([network, namespace, policy], findings) in forecasts_and_anomalies.clone() {

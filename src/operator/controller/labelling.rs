@@ -17,8 +17,7 @@ pub(super) const CATCHES_UP: u64 = 250;
 
 /// Queues the pods that need the label. It follows each sync, which also repeats a write that failed.
 pub(super) fn wake(ctx: &Context) {
-    let key = |namespace: &str, name: &str| Key { namespace: namespace.into(), name: name.into() };
-    let keys: Vec<_> = ctx.fleet().pods_to_label().map(|pod| key(&pod.namespace, &pod.name)).collect();
+    let keys: Vec<_> = ctx.fleet().pods_to_label().map(|pod| Key::new(&pod.namespace, &pod.name)).collect();
     for key in keys {
         ctx.queues.labels.push(key, ctx.clock.mono());
     }

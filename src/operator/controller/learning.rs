@@ -62,9 +62,7 @@ async fn sample(ctx: &Context) {
 async fn restore(ctx: &Context, maps: &[String]) -> Result<(), Failed> {
     for map in maps {
         for (entry, saved) in learned::read(&ctx.clients.reader, &ctx.installation.namespace, map).await? {
-            let key = entry
-                .split_once('_')
-                .map(|(namespace, name)| Key { namespace: namespace.into(), name: name.into() });
+            let key = entry.split_once('_').map(|(namespace, name)| Key::new(namespace, name));
             if !key.is_some_and(|key| ctx.foresight.lock().restore(key, &saved.0)) {
                 tracing::warn!(
                     map,

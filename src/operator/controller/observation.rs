@@ -26,7 +26,13 @@ use tokio::{sync::mpsc, task::JoinSet};
 use tokio_util::sync::CancellationToken;
 
 use super::{
-    commits, context::Context, operator::named, ports, queries::Queries, readiness, references, running::Running,
+    commits,
+    context::{Context, key_of},
+    operator::named,
+    ports,
+    queries::Queries,
+    readiness, references,
+    running::Running,
     witnesses_and_governance::adapted,
 };
 use crate::server;
@@ -191,12 +197,8 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
         let wanted = fleet.sync(networks.clone(), policies, pods, seen_at, now);
         stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
         for policy in &stored {
-            let (namespace, name) = (policy.namespace().unwrap_or_default(), policy.name_any());
-            fleet.resume_policy(
-                &Key { namespace, name },
-                policy.status.as_ref().unwrap_or(&NodeHealthPolicyStatus::default()),
-                ctx.now(),
-            );
+            let empty = NodeHealthPolicyStatus::default();
+            fleet.resume_policy(&key_of(&policy.metadata), policy.status.as_ref().unwrap_or(&empty), ctx.now());
         }
         fleet.note_declared_signers(&members);
         fleet.note_standbys(list_standbys(ctx));
@@ -244,18 +246,16 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
 
 /// The pods of all failover groups.
 pub(super) fn list_members(ctx: &Context) -> BTreeSet<Key> {
-    let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
+    let groups = ctx.stores.list_groups();
     groups
-        .flat_map(|group| {
-            group.spec.members.iter().filter_map(|member| pod_of(&group, member)).collect::<Vec<_>>()
-        })
+        .iter()
+        .flat_map(|group| group.spec.members.iter().filter_map(move |member| pod_of(group, member)))
         .collect()
 }
 
 /// The pods of the members that do not sign. During a handover, any may be the next signer.
 fn list_standbys(ctx: &Context) -> BTreeSet<Key> {
-    let groups = ctx.stores.failover.iter().flat_map(|stores| stores.groups.list());
-    let standbys = groups.filter_map(|group| {
+    let standbys = ctx.stores.list_groups().into_iter().filter_map(|group| {
         let status = group.status.as_ref().filter(|of| of.phase.as_deref() == Some(GroupPhase::Active.name()))?;
         let signer = status.holder.as_ref()?;
         let others = group.spec.members.iter().filter(|member| member.name != *signer);
@@ -283,8 +283,7 @@ fn read_upgrade(status: &UpgradeStatus) -> Upgrade {
 fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
     let meta = &policy.metadata;
     let status = policy.status.as_ref().filter(|status| status.observed_generation == meta.generation)?;
-    let (namespace, name) = (meta.namespace.clone()?, meta.name.clone()?);
-    status.answered_before.then_some(Key { namespace, name })
+    status.answered_before.then(|| key_of(meta))
 }
 
 impl Probes {

@@ -16,7 +16,7 @@ use super::{
     Options, alerting,
     caches::watch_all,
     clocks,
-    context::{Context, Queues},
+    context::{Context, Queues, key_of},
     dashboard, failover, fleet_metrics, gauges,
     installation::Installation,
     network, observation, own_health, policy,
@@ -29,7 +29,7 @@ use crate::{
         StopRef,
         clients::{Clients, ConnectError, MonoClock},
         event::Events,
-        watch::{Key, WatchEnv},
+        watch::WatchEnv,
     },
     config::{Access, Config, ConfigError, Heartbeat},
     leader,
@@ -361,19 +361,13 @@ fn look_at_everything(ctx: &Context, failover: &failover::Controller) {
     failover.wake_all();
     readiness::wake_all(ctx);
     for object in ctx.stores.remediations.list() {
-        if let (Some(namespace), Some(name)) = (object.metadata.namespace.clone(), object.metadata.name.clone()) {
-            ctx.queues.remediations.push(Key { namespace, name }, now);
-        }
+        ctx.queues.remediations.push(key_of(&object.metadata), now);
     }
     for object in ctx.stores.policies.list() {
-        if let (Some(namespace), Some(name)) = (object.metadata.namespace.clone(), object.metadata.name.clone()) {
-            ctx.queues.policies.push(Key { namespace, name }, now);
-        }
+        ctx.queues.policies.push(key_of(&object.metadata), now);
     }
     for object in ctx.stores.networks.list() {
-        if let Some(name) = object.metadata.name.clone() {
-            ctx.queues.networks.push(name, now);
-        }
+        ctx.queues.networks.push(key_of(&object.metadata).name, now);
     }
     // Unreadable objects too: their status has to show the error.
     for invalid in ctx.stores.policies.invalid() {

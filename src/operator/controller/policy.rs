@@ -16,7 +16,7 @@ use mainstay_core::{
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, policy::Mode};
 
 use super::{
-    context::Context,
+    context::{Context, key_of},
     large_policies,
     peers::Others,
     report::{self, Decided},
@@ -263,7 +263,7 @@ async fn begin(
             }
             journal::Created::Exists(object) if object.phase().is_final() => {}
             journal::Created::Exists(object) => {
-                wake(ctx, &object);
+                ctx.queues.remediations.push(key_of(&object.metadata), ctx.clock.mono());
                 return Ok(Begun::Yes(expected_lock(snapshot, &object)));
             }
         }
@@ -415,13 +415,6 @@ fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, 
 fn expected_lock(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> Option<LedgerSeat> {
     let step = Step::of(&entry.spec.action);
     plan::ledger::expected(&snapshot.policy, &entry.spec.target.slot, step, report::reference(entry))
-}
-
-fn wake(ctx: &Context, object: &NodeRemediation) {
-    let meta = &object.metadata;
-    if let (Some(namespace), Some(name)) = (meta.namespace.clone(), meta.name.clone()) {
-        ctx.queues.remediations.push(Key { namespace, name }, ctx.clock.mono());
-    }
 }
 
 /// Deletes old entries; keeps the last 10 of each slot, its last of each step that later pods need too, and everything younger than 7 days.

@@ -35,7 +35,7 @@ pub(super) fn wake(ctx: &Context, keys: impl IntoIterator<Item = Key>) {
 pub(super) fn wake_all(ctx: &Context) {
     let now = ctx.clock.mono();
     for pod in ctx.stores.pods.list().iter().filter(|pod| waits(ctx, pod)) {
-        ctx.queues.gates.push(Key { namespace: pod.namespace.clone(), name: pod.name.clone() }, now);
+        ctx.queues.gates.push(Key::new(&pod.namespace, &pod.name), now);
     }
 }
 

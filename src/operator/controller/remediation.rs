@@ -9,9 +9,12 @@ use mainstay_core::{
     signal::Server,
     snapshot::PolicySnapshot,
 };
-use mainstay_resources::{NetworkLedgerSpec, NodeHealthPolicy, NodeRemediation, Phase, RemediationRef};
+use mainstay_resources::{NetworkLedgerSpec, NodeHealthPolicy, NodeRemediation, Phase};
 
-use super::{context::Context, report};
+use super::{
+    context::{Context, key_of},
+    report,
+};
 use crate::cluster::{self, clients::CLOCK_RESOLUTION, journal, ledger as ledgers, watch::Key};
 
 mod batch;
@@ -90,7 +93,7 @@ struct RunningRemediation<'a> {
 impl<'a> RunningRemediation<'a> {
     fn new(ctx: &'a Context, object: NodeRemediation) -> Option<Self> {
         let uid = object.metadata.uid.clone()?;
-        let key = Key { namespace: object.metadata.namespace.clone()?, name: object.metadata.name.clone()? };
+        let key = key_of(&object.metadata);
         let created_at = ctx.known.ages.created(&uid, stamped(&object), ctx.now()).0;
         let order = Order::of(&object.spec.action, &object.spec.target.uid, created_at);
         let mut running = Self {
@@ -189,7 +192,7 @@ impl<'a> RunningRemediation<'a> {
         snapshot.targets.iter_mut().for_each(|target| target.facts.by_hand = spec.by_hand());
         let ask = snapshot.lock_request(
             &ctx.installation.name,
-            self.reference(),
+            report::reference(&self.object),
             &self.claim(),
             self.order.within,
             ctx.now(),
@@ -253,11 +256,8 @@ impl<'a> RunningRemediation<'a> {
     }
 
     fn has_ended_in_cache(&self) -> bool {
-        self.ctx
-            .stores
-            .remediations
-            .get(&self.key.namespace, &self.key.name)
-            .is_none_or(|of| of.phase().is_final())
+        let cached = self.ctx.stores.remediations.get(&self.key.namespace, &self.key.name);
+        cached.is_none_or(|of| of.phase().is_final())
     }
 
     async fn release(&self, acted: bool, exhausted: bool) -> Result<Event, Error> {
@@ -315,7 +315,7 @@ impl<'a> RunningRemediation<'a> {
     }
 
     fn policy_key(&self) -> Key {
-        Key { namespace: self.key.namespace.clone(), name: self.object.spec.policy.name.clone() }
+        Key::new(&self.key.namespace, &self.object.spec.policy.name)
     }
 
     /// The policy with the name of its own, as the cache has it.
@@ -332,14 +332,6 @@ impl<'a> RunningRemediation<'a> {
         let now = self.ctx.now();
         let snapshot = self.ctx.snapshot(&self.policy_key(), now)?;
         (snapshot.policy.id.uid == self.object.spec.policy.uid).then_some(snapshot)
-    }
-
-    fn reference(&self) -> RemediationRef {
-        RemediationRef {
-            namespace: self.key.namespace.clone(),
-            name: self.key.name.clone(),
-            uid: self.uid.clone(),
-        }
     }
 }
 

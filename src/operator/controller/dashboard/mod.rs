@@ -28,7 +28,7 @@ use mainstay_net::ServeError;
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::context::Context;
+use super::context::{Context, key_of};
 use crate::{
     cluster::{read_stop, watch::Key},
     dashboard::{
@@ -188,7 +188,7 @@ impl Source {
             networks: stores.networks.list(),
             policies: stores.policies.list(),
             remediations: stores.remediations.list(),
-            groups: stores.failover.iter().flat_map(|failover| failover.groups.list()).collect(),
+            groups: stores.list_groups(),
             live: live.collect(),
             banners,
             history: Arc::clone(&self.incidents),
@@ -232,9 +232,7 @@ impl dashboard::Source for Source {
     fn find<'a>(&'a self, filter: &'a Filter, most: usize) -> BoxFuture<'a, FoundTargets> {
         let (now, policies) = (self.ctx.clock.mono(), self.ctx.stores.policies.list());
         let fleet = self.ctx.fleet();
-        let keys = policies.iter().filter(|policy| filter.accepts(policy)).filter_map(|policy| {
-            Some(Key { namespace: policy.metadata.namespace.clone()?, name: policy.metadata.name.clone()? })
-        });
+        let keys = policies.iter().filter(|policy| filter.accepts(policy)).map(|policy| key_of(&policy.metadata));
         let mut found = Vec::new();
         for key in keys {
             let has_name = |pod: &str| filter.finds(pod) || filter.finds(&key.name);
@@ -251,7 +249,7 @@ impl dashboard::Source for Source {
 
     fn policy<'a>(&'a self, namespace: &'a str, name: &'a str) -> BoxFuture<'a, PolicyDetails> {
         Box::pin(async move {
-            let (key, now) = (Key { namespace: namespace.to_owned(), name: name.to_owned() }, self.ctx.now());
+            let (key, now) = (Key::new(namespace, name), self.ctx.now());
             let stop = self.stop(now.mono).await;
             let (mut details, addresses) = policy::describe(&self.ctx, &key, stop.as_deref(), now);
             let object = self.ctx.stores.policies.get(namespace, name);
@@ -267,7 +265,7 @@ impl dashboard::Source for Source {
     }
 
     fn target<'a>(&'a self, namespace: &'a str, policy: &'a str, pod: &'a str) -> BoxFuture<'a, Lookup> {
-        let (key, now) = (Key { namespace: namespace.to_owned(), name: policy.to_owned() }, self.ctx.now());
+        let (key, now) = (Key::new(namespace, policy), self.ctx.now());
         let found = {
             let (history, fleet) = (self.signals.lock(), self.ctx.fleet());
             fleet.watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {

@@ -101,7 +101,7 @@ fn assess_upgrade(ctx: &Context, key: &Key, stop: Option<&str>, now: Now) -> Opt
 
 fn list_partners(fleet: &Fleet, target: &Watched<'_>, now: Now) -> Vec<Partners> {
     let of_need = target.policy.needs.iter().map(|need| {
-        let key = Key { namespace: target.pod.namespace.clone(), name: need.policy.clone() };
+        let key = Key::new(&target.pod.namespace, &need.policy);
         let all = fleet.watched(&key, now.mono).map(|other| (target.pod.uses(other.pod, need.matching), other));
         // Those that could serve instead are shown too.
         let mut pods: Vec<_> =

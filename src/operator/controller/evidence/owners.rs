@@ -36,8 +36,8 @@ impl Scope {
     pub fn list(ctx: &Context) -> BTreeSet<Self> {
         let policies = ctx.fleet().list_signing_policies();
         let policies = policies.iter().map(|policy| (policy.id.namespace.clone(), policy.network.clone()));
-        let groups =
-            list_groups(ctx).map(|group| (group.namespace().unwrap_or_default(), group.spec.network.clone()));
+        let groups = ctx.stores.list_groups().into_iter();
+        let groups = groups.map(|group| (group.namespace().unwrap_or_default(), group.spec.network.clone()));
         let is_served = |scope: &Self| {
             let network = ctx.stores.networks.get("", &scope.network).filter(|_| !ctx.is_foreign(&scope.network));
             network.is_some_and(|network| network.spec.allowed_namespaces.contains(&scope.namespace))
@@ -60,13 +60,12 @@ impl Scope {
     }
 
     fn list_groups(&self, ctx: &Context) -> Vec<Arc<FailoverGroup>> {
-        let here = list_groups(ctx).filter(|group| group.metadata.namespace.as_ref() == Some(&self.namespace));
-        here.filter(|group| group.spec.network == self.network).collect()
+        let mut groups = ctx.stores.list_groups();
+        groups.retain(|of| {
+            of.metadata.namespace.as_ref() == Some(&self.namespace) && of.spec.network == self.network
+        });
+        groups
     }
-}
-
-fn list_groups(ctx: &Context) -> impl Iterator<Item = Arc<FailoverGroup>> {
-    ctx.stores.failover.iter().flat_map(|stores| stores.groups.list())
 }
 
 /// Keys are named as their chain does: by address, index or public key. One stays known when its pod is gone.
@@ -144,7 +143,7 @@ impl Owners {
                 let Some(uid) = group.uid().filter(|uid| owners.contains_key(uid)) else { continue };
                 file(&uid);
                 paged.extend(ctx.choose_sinks(&group.metadata, &group.spec.notify));
-                ctx.queues.groups.push(Key { namespace: scope.namespace.clone(), name: group.name_any() }, now);
+                ctx.queues.groups.push(Key::new(&scope.namespace, &group.name_any()), now);
             }
             for policy in owners.keys().filter_map(|uid| ctx.fleet().policy(uid)) {
                 // The policy of a group's members does not page the same sinks again.

@@ -2,11 +2,13 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use kube::ResourceExt;
 use mainstay_resources::{NodeHealthPolicy, policy::Role};
 use tokio_util::sync::CancellationToken;
 
-use crate::{cluster::watch::Key, controller::context::Context};
+use crate::{
+    cluster::watch::Key,
+    controller::context::{Context, key_of},
+};
 
 use super::{names::pod_names, orphans, state::Controller};
 
@@ -39,11 +41,9 @@ impl Controller {
         let ctx = &self.ctx;
         let Some(stores) = ctx.stores.failover.as_ref() else { return };
         let now = ctx.clock.mono();
-        let key = |namespace: &str, name: &str| Key { namespace: namespace.to_owned(), name: name.to_owned() };
-        let groups = stores.groups.list().into_iter();
-        let groups = groups.map(|group| key(&group.namespace().unwrap_or_default(), &group.name_any()));
+        let groups = stores.groups.list().into_iter().map(|group| key_of(&group.metadata));
         // A deleted group may have left a signer.
-        let named = stores.identities.list().into_iter().map(|of| key(&of.spec.namespace, &of.spec.group));
+        let named = stores.identities.list().into_iter().map(|of| Key::new(&of.spec.namespace, &of.spec.group));
         let invalid = stores.groups.invalid().into_iter().map(|invalid| invalid.key.clone());
         let all: BTreeSet<Key> = groups.chain(named).chain(invalid).chain(orphans::keys(ctx)).collect();
         self.retain(&all);
@@ -61,8 +61,7 @@ fn wake_policies(ctx: &Context) {
             && policy.status.as_ref().is_some_and(|of| !of.incidents.is_empty())
     };
     for policy in ctx.stores.policies.list().iter().filter(has_incident) {
-        let key = Key { namespace: policy.namespace().unwrap_or_default(), name: policy.name_any() };
-        ctx.queues.policies.push(key, ctx.clock.mono());
+        ctx.queues.policies.push(key_of(&policy.metadata), ctx.clock.mono());
     }
 }
 

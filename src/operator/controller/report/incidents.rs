@@ -8,7 +8,7 @@ use mainstay_core::{
     plan::{Outlook, RecordedEvidence, Step},
     policy::Key,
 };
-use mainstay_resources::{FailoverGroup, IncidentStatus, NodeRemediation, PagedIncident};
+use mainstay_resources::{IncidentStatus, NodeRemediation, PagedIncident};
 
 use super::Decided;
 use crate::controller::context::Context;
@@ -72,10 +72,6 @@ impl<'a> Incidents<'a> {
     }
 }
 
-pub(super) fn list_groups(ctx: &Context) -> Vec<Arc<FailoverGroup>> {
-    ctx.stores.failover.iter().flat_map(|stores| stores.groups.list()).collect()
-}
-
 /// The outage of a remediation's replica between two reconciles of its policy, as if it had a page.
 pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Option<Account> {
     let spec = &object.spec;
@@ -89,7 +85,8 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
         open_step: None,
     };
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&policy));
-    let (groups, known, journal) = (list_groups(ctx), ctx.known.outages.lock(), ctx.stores.remediations.list());
+    let (groups, known, journal) =
+        (ctx.stores.list_groups(), ctx.known.outages.lock(), ctx.stores.remediations.list());
     let (_, outages) = known.get(&Key::of(&policy))?;
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(&policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(&policy));

@@ -63,7 +63,7 @@ pub(super) async fn condition(
         group.metadata.namespace.as_ref() == Some(&key.namespace)
             && group.metadata.name.as_ref() == policy.escalation.failover.as_ref().map(|step| &step.group)
     };
-    let has_group = super::incidents::list_groups(ctx).iter().any(is_named);
+    let has_group = ctx.stores.list_groups().iter().any(is_named);
     let message = listed(found.iter().map(|of| format!("{}: {}", of.field, of.message)));
     let reason = found.first().map_or(ConditionReason::None, |first| first.reason);
     let condition = NewCondition::when(message, ConditionType::Limited, reason, ConditionReason::None);

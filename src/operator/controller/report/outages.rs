@@ -4,6 +4,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
+use kube::ResourceExt;
 use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages, signer::is_standby};
 use mainstay_core::{
     health::HealthState,
@@ -25,7 +26,7 @@ use super::{
     Decided, alert_texts,
     alerts::{Subject, alert_labels},
     conditions::NewCondition,
-    incidents::{Incidents, list_groups},
+    incidents::Incidents,
     refresh, step_alerts, step_texts,
 };
 use crate::{
@@ -77,7 +78,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
     };
     let mut seen = ctx.fleet().observations(snapshot, now.mono);
     if matches!(snapshot.policy.role, Role::Validator | Role::Signer) {
-        let groups = list_groups(ctx);
+        let groups = ctx.stores.list_groups();
         let members = groups
             .iter()
             .flat_map(|group| &group.spec.members)
@@ -100,14 +101,9 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
         }
     }
 
-    let groups =
-        ctx.stores.failover.iter().filter(|_| snapshot.targets.is_empty()).flat_map(|stores| stores.groups.list());
-    for group in groups.filter(|group| group.metadata.namespace.as_ref() == Some(&key.namespace)) {
-        let replaced = group
-            .metadata
-            .annotations
-            .as_ref()
-            .and_then(|all| all.get(mainstay_resources::REPLACES)?.split_once('/'));
+    let groups = if snapshot.targets.is_empty() { ctx.stores.list_groups() } else { Vec::new() };
+    for group in groups.iter().filter(|group| group.metadata.namespace.as_ref() == Some(&key.namespace)) {
+        let replaced = group.annotations().get(mainstay_resources::REPLACES).and_then(|of| of.split_once('/'));
         seen.replaced_by_groups.extend(replaced.map(|(_, workload)| workload.to_owned()));
     }
     let mut all = ctx.known.outages.lock();
@@ -176,7 +172,7 @@ pub(super) fn review(
         super::remediation::send_summary(ctx, &incident, journal, now);
     }
 
-    let (policy, groups, outages) = (&*snapshot.policy, list_groups(ctx), &*outages);
+    let (policy, groups, outages) = (&*snapshot.policy, ctx.stores.list_groups(), &*outages);
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(policy));

@@ -25,7 +25,7 @@ use super::{
     forecasts, limitations, outages, refresh, repairs, rollouts, unnoticed,
 };
 use crate::controller::{
-    context::{Context, Stores},
+    context::{Context, Stores, key_of},
     ports,
 };
 
@@ -144,8 +144,7 @@ fn holds(guard: Guard, held: &Blocked, now: Now) -> HeldGuard {
 impl Subject {
     fn of_policy(ctx: &Context, object: &NodeHealthPolicy) -> Self {
         let (meta, spec) = (&object.metadata, &object.spec);
-        let (namespace, name) =
-            (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
+        let Key { namespace, name } = key_of(meta);
         Self {
             uid: meta.uid.clone().unwrap_or_default(),
             name: format!("policy {namespace}/{name}"),
@@ -337,9 +336,9 @@ fn sinks_ready(ctx: &Context, policy: &Policy) -> NewCondition {
 /// does not suffice. Other policies are not affected.
 pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     let meta = &object.metadata;
-    let (namespace, name) = (meta.namespace.clone().unwrap_or_default(), meta.name.clone().unwrap_or_default());
+    let Key { namespace, name } = key_of(meta);
     let owner = alerts::owner(&namespace, &name);
-    let excluded = ctx.fleet().excluded(&Key { namespace: namespace.clone(), name }).cloned();
+    let excluded = ctx.fleet().excluded(&key_of(meta)).cloned();
     let known = object.status.clone().unwrap_or_default();
     let shown = |reported: NewCondition| condition(&known.conditions, reported, meta.generation, now.wall);
     let mut conditions = Vec::new();

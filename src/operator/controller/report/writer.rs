@@ -16,7 +16,7 @@ use crate::{
         watch::Key,
     },
     controller::{
-        context::{Context, Stores},
+        context::{Context, Stores, key_of},
         queue::{self, Priority, Queue},
     },
 };
@@ -133,22 +133,11 @@ async fn write(ctx: &Context, subject: &Subject) {
             ctx.events.report(regarding, note.clone()).await;
         }
         (Subject::Policy(key), Report::Policy(next)) if ctx.leads() => {
-            if let Some(cached) = ctx
-                .stores
-                .policies
-                .get(&key.namespace, &key.name)
-                .filter(|cached| cached.metadata.uid == next.metadata.uid)
-            {
+            let cached = ctx.stores.policies.get(&key.namespace, &key.name);
+            if let Some(cached) = cached.filter(|cached| cached.metadata.uid == next.metadata.uid) {
                 ctx.known.written_at.lock().insert(key.clone(), ctx.clock.mono());
-                let status = next.status.clone().unwrap_or_default();
-                super::show::<NodeHealthPolicy, _>(
-                    ctx,
-                    "policy",
-                    &cached.metadata,
-                    cached.status.as_ref(),
-                    &status,
-                )
-                .await;
+                let (known, status) = (cached.status.as_ref(), next.status.clone().unwrap_or_default());
+                super::show::<NodeHealthPolicy, _>(ctx, "policy", &cached.metadata, known, &status).await;
             }
         }
         (Subject::Network(name), Report::Network(next)) if ctx.leads() => {
@@ -169,8 +158,7 @@ pub(super) const JOINED_FOR: u64 = 2_000;
 
 pub(super) fn submit_policy(ctx: &Context, object: &NodeHealthPolicy, status: NodeHealthPolicyStatus) {
     if object.status.as_ref() != Some(&status) {
-        let (key, now) =
-            (Key { namespace: object.namespace().unwrap_or_default(), name: object.name_any() }, ctx.clock.mono());
+        let (key, now) = (key_of(&object.metadata), ctx.clock.mono());
         let due = ctx.known.written_at.lock().get(&key).map_or(now, |at| at.plus(JOINED_FOR).max(now));
         let next = NodeHealthPolicy {
             metadata: object.metadata.clone(),
