@@ -1,8 +1,6 @@
 //! Connects commands to the API server, with the caller's own credentials and a deadline for every request.
 
 use std::{
-    error::Error,
-    fmt::Write as _,
     io::{self, Write as _},
     pin::pin,
     sync::atomic::{AtomicBool, Ordering},
@@ -11,6 +9,7 @@ use std::{
 
 use http::StatusCode;
 use kube::{Client, Config, client::ClientBuilder};
+use mainstay_operator::notify::describe_with_causes;
 use tower::layer::layer_fn;
 
 mod kubeconfig;
@@ -96,18 +95,7 @@ pub fn reason(error: &kube::Error) -> String {
             let text = status.message.trim();
             if text.is_empty() { code } else { format!("{code}: {text}") }
         }
-        kube::Error::Service(error) => chain(error.as_ref()),
+        kube::Error::Service(error) => describe_with_causes(error.as_ref()),
         error => error.to_string(),
     }
-}
-
-/// An error and what caused it: "client error (Connect): tcp connect error: Connection refused".
-fn chain(error: &dyn Error) -> String {
-    let mut text = error.to_string();
-    let mut cause = error.source();
-    while let Some(error) = cause {
-        let _ = write!(text, ": {error}");
-        cause = error.source();
-    }
-    text
 }

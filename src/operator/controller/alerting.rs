@@ -11,7 +11,7 @@ use mainstay_core::{pod::PodView, signal::Mono};
 use parking_lot::Mutex;
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, peers};
+use super::{context::Context, operator::rest, peers};
 use crate::server::{ALERTING_PATH, Duty, PeerApi};
 
 const EVERY: Duration = Duration::from_secs(1);
@@ -84,9 +84,7 @@ pub(super) async fn follow(ctx: Arc<Context>, api: PeerApi, wake: impl Fn(), sto
                 Duty::Leader => {}
             }
         }
-        if stop.run_until_cancelled(tokio::time::sleep(EVERY)).await.is_none() {
-            std::future::pending::<()>().await;
-        }
+        rest(EVERY, &stop).await;
     }
 }
 

@@ -6,7 +6,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::{cluster::clients::Skew, server};
 
-use super::{context::Context, report};
+use super::{context::Context, operator::rest, report};
 
 const EVERY: Duration = Duration::from_secs(10);
 
@@ -35,8 +35,6 @@ pub(super) async fn follow(ctx: Arc<Context>, stop: CancellationToken) {
             let seconds = Duration::from_millis(by.unsigned_abs()).as_secs_f64();
             ctx.metrics.clock_difference.get_or_create(&server::Clock { clock }).set(seconds);
         }
-        if stop.run_until_cancelled(tokio::time::sleep(EVERY)).await.is_none() {
-            std::future::pending::<()>().await;
-        }
+        rest(EVERY, &stop).await;
     }
 }

@@ -17,7 +17,7 @@ use mainstay_core::{
     pod::PodView,
     policy::Policy,
     signal::{Mono, Now, Server, Unknown},
-    snapshot::PolicySnapshot,
+    snapshot::{Live, PolicySnapshot},
 };
 use mainstay_net::{
     Clock,
@@ -39,6 +39,7 @@ use super::{
 };
 use crate::{
     cluster::{
+        self, Also, Failed,
         clients::Clients,
         event::Events,
         ledger::Stored,
@@ -325,6 +326,19 @@ impl Context {
         let ip = pod.ip.as_deref().and_then(|ip| ip.parse().ok());
         let ip = ip.ok_or_else(|| Unknown::OurSide("the pod has no address".into()))?;
         probe_url(ip, resolve_port(port, &pod.ports)?, self.probes.reach(), self.probes.denied())
+    }
+
+    /// See [`cluster::read_live`].
+    pub(super) async fn read_live(
+        &self,
+        namespace: &str,
+        pod: &str,
+        now: Server,
+        also: Also<'_>,
+    ) -> Result<Live, Failed> {
+        let is_protected = |pod: &PodView| self.installation.is_protected(pod);
+        let (actuator, stop) = (&self.clients.actuator, &self.installation.stop);
+        cluster::read_live(actuator, namespace, pod, stop, now, also, &is_protected).await
     }
 
     /// The configured sinks among those that a policy names, as far as its namespace may use them.

@@ -343,6 +343,13 @@ pub(super) async fn named(name: &'static str, task: impl Future<Output = ()>) ->
     name
 }
 
+/// The pause of an essential task, which must not end. After `stop` it lasts for ever.
+pub(super) async fn rest(time: Duration, stop: &CancellationToken) {
+    if stop.run_until_cancelled(tokio::time::sleep(time)).await.is_none() {
+        std::future::pending::<()>().await;
+    }
+}
+
 /// A new leader reconciles every object, and so resumes unfinished remediations from the journal.
 async fn follow_leadership(ctx: Arc<Context>, failover: Arc<failover::Controller>, stop: CancellationToken) {
     let mut lead = ctx.lead.clone();

@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use tokio_util::sync::CancellationToken;
 
-use super::context::Context;
+use super::{context::Context, operator::rest};
 use crate::server::Gate;
 
 /// Whether Mainstay works: the heartbeat stops when this replica's data is outdated or no replica could act.
@@ -45,8 +45,6 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, heartbeat: Gate, stop: Cancel
             Ok(()) if ctx.own_facts().cache_age > 60_000 => heartbeat.waiting("the API server"),
             Ok(()) => heartbeat.ready(),
         }
-        if stop.run_until_cancelled(tokio::time::sleep(Duration::from_secs(1))).await.is_none() {
-            std::future::pending::<()>().await;
-        }
+        rest(Duration::from_secs(1), &stop).await;
     }
 }

@@ -7,7 +7,6 @@ use mainstay_core::{
         self, Decision, DecisionContext, Guard, Hours, Outlook, Proposal, Refusal, Step, propose,
         steps::{About, acted_at},
     },
-    pod::PodView,
     policy::Policy,
     remediation::entry::entry,
     signal::{Mono, Now, Server},
@@ -339,15 +338,11 @@ async fn read_live(
     services: Option<&cluster::ServiceList>,
     now: Now,
 ) -> Result<Live, cluster::Failed> {
+    let job = policy.escalation.job.as_ref().filter(|_| step == Step::Job);
     let also = cluster::Also {
         services,
         only_pod: false,
-        cron_job: policy
-            .escalation
-            .job
-            .as_ref()
-            .filter(|_| step == Step::Job)
-            .map(|job| (job.cron_job.as_str(), "")),
+        cron_job: job.map(|job| (job.cron_job.as_str(), "")),
         // Read for every step: with the live data, the next step may turn out to be a failover.
         group: policy.escalation.failover.as_ref().map(|step| cluster::GroupRef {
             name: &step.group,
@@ -356,18 +351,7 @@ async fn read_live(
             order: "",
         }),
     };
-    let (namespace, emergency_stop) = (&policy.id.namespace, &ctx.installation.stop);
-    let is_protected = |pod: &PodView| ctx.installation.is_protected(pod);
-    cluster::read_live(
-        &ctx.clients.actuator,
-        namespace,
-        &target.facts.pod,
-        emergency_stop,
-        now.server,
-        also,
-        &is_protected,
-    )
-    .await
+    ctx.read_live(&policy.id.namespace, &target.facts.pod, now.server, also).await
 }
 
 fn moved(why: &str) -> Refusal {

@@ -92,17 +92,7 @@ fn orphaned(ctx: &Context, pod: &Arc<PodView>) -> Option<String> {
 async fn bring_back(ctx: &Context, pod: &PodView, why: &str) {
     let actuator = &ctx.clients.actuator;
     let now = ctx.now().server;
-    let protected = |pod: &PodView| ctx.installation.is_protected(pod);
-    let live = cluster::read_live(
-        actuator,
-        &pod.namespace,
-        &pod.name,
-        &ctx.installation.stop,
-        now,
-        cluster::Also::default(),
-        &protected,
-    )
-    .await;
+    let live = ctx.read_live(&pod.namespace, &pod.name, now, cluster::Also::default()).await;
     let Ok(live) = live else { return };
     let (Stop::Go, PodFacts::Present(found)) = (live.stop, live.pod) else { return };
     if found.uid != pod.uid || found.rotation.place != Place::Out || found.rotation.by != pod.rotated_by {

@@ -10,7 +10,7 @@ use std::{
 
 use tokio_util::sync::CancellationToken;
 
-use super::{context::Context, policy, remediation, rotation};
+use super::{context::Context, operator::rest, policy, remediation, rotation};
 use crate::{
     cluster::{
         approvals,
@@ -59,8 +59,6 @@ pub async fn follow(ctx: Arc<Context>, gate: Gate, stop: CancellationToken) {
             remediation::unreadable::sweep(&ctx).await;
             rotation::sweep(&ctx).await;
         }
-        if stop.run_until_cancelled(tokio::time::sleep(every)).await.is_none() {
-            std::future::pending::<()>().await;
-        }
+        rest(every, &stop).await;
     }
 }

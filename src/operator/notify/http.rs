@@ -274,7 +274,7 @@ impl Target {
                     }
                     Err(error) => {
                         let arrived = !error.is_connect();
-                        Outcome::Later { why: chain(&error), not_before: None, arrived }
+                        Outcome::Later { why: describe_with_causes(&error), not_before: None, arrived }
                     }
                 }
             }
@@ -401,7 +401,8 @@ async fn words(mut answer: Response) -> String {
     String::from_utf8_lossy(&bytes).chars().map(|c| if c.is_control() { ' ' } else { c }).collect()
 }
 
-fn chain(error: &dyn Error) -> String {
+/// An error and what caused it: "client error (Connect): tcp connect error: Connection refused".
+pub fn describe_with_causes(error: &dyn Error) -> String {
     let causes = std::iter::successors(error.source(), |&cause| cause.source());
     causes.fold(error.to_string(), |text, cause| format!("{text}: {cause}"))
 }

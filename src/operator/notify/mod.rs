@@ -37,7 +37,7 @@ mod wire;
 pub use crate::config::Severity;
 pub use handover::StoredAlert;
 pub use heartbeat::heartbeat;
-pub use http::SinkClientError;
+pub use http::{SinkClientError, describe_with_causes};
 pub use receipt::Delivery;
 
 use receipt::Receipt;

@@ -42,30 +42,25 @@ pub(super) fn list_handling<'a>(
 ) -> BTreeMap<&'a str, Handling> {
     let mut handling = BTreeMap::new();
     for Decided { target, decision, .. } in decided {
-        match decision {
-            Decision::Proposed(proposal) if proposal.step == Step::Pull => None,
-            Decision::Proposed(proposal) if proposal.step == Step::Page => {
-                handling.insert(target.facts.slot.as_str(), Handling::Alerted)
-            }
-            Decision::Proposed(_) => handling.insert(target.facts.slot.as_str(), Handling::Repairing),
-            _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => {
-                handling.insert(target.facts.slot.as_str(), Handling::TakingOver)
-            }
-            Decision::Nothing => None,
+        let found = match decision {
+            Decision::Proposed(proposal) if proposal.step == Step::Pull => continue,
+            Decision::Proposed(proposal) if proposal.step == Step::Page => Handling::Alerted,
+            Decision::Proposed(_) => Handling::Repairing,
+            _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => Handling::TakingOver,
+            Decision::Nothing => continue,
             Decision::Refused(refusal)
                 if awaits_trial(ctx, snapshot, target, refusal, now)
                     || tries_partner(ctx, &snapshot.policy, target, now) =>
             {
-                handling.insert(target.facts.slot.as_str(), Handling::Repairing)
+                Handling::Repairing
             }
-            Decision::Refused(refusal) => handling.insert(
-                target.facts.slot.as_str(),
-                Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
-            ),
+            Decision::Refused(refusal) => Handling::Blocked(refusal.to_obstacle(&snapshot.policy, &target.facts)),
         };
+        handling.insert(target.facts.slot.as_str(), found);
     }
     for entry in journal {
-        let Some(outage) = outages.of(&entry.spec.target.slot) else { continue };
+        let replica = entry.spec.target.slot.as_str();
+        let Some(outage) = outages.of(replica) else { continue };
         let created = entry.metadata.creation_timestamp.as_ref().map_or(now.server, Server::of);
         // An approval may come long after the creation.
         let is_untaken = entry.phase() == Phase::Pending
@@ -74,15 +69,15 @@ pub(super) fn list_handling<'a>(
         let step = Step::of(&entry.spec.action);
         if step.resizes() {
             if is_repaired_by_resize(snapshot, entry, now) {
-                handling.insert(entry.spec.target.slot.as_str(), Handling::Repairing);
+                handling.insert(replica, Handling::Repairing);
             }
         } else if step_alerts::is_active(entry, Some(outage))
             || (step == Step::Page && !entry.phase().is_final() && !is_stuck)
         {
-            handling.insert(entry.spec.target.slot.as_str(), Handling::Alerted);
+            handling.insert(replica, Handling::Alerted);
         } else if !entry.phase().is_final()
             && !is_stuck
-            && !matches!(handling.get(entry.spec.target.slot.as_str()), Some(Handling::Alerted))
+            && !matches!(handling.get(replica), Some(Handling::Alerted))
         {
             // A shorter verification ends by itself now, and the next step may follow.
             let is_long = (step.spec().timing)(&entry.spec.action).is_some_and(|of| of.within > LONGEST_PATIENCE);
@@ -90,13 +85,11 @@ pub(super) fn list_handling<'a>(
             let restarted_at =
                 acted_at(entry).filter(|_| step.spec().replaces_the_pod || step.changes_the_image());
             // A validator that has caught up and still misses blocks will not recover by more waiting.
-            let new_pod = snapshot
-                .targets
-                .iter()
-                .find(|target| target.facts.slot == entry.spec.target.slot && target.pod.has_started_since(entry));
+            let new_pod =
+                snapshot.targets.iter().find(|of| of.facts.slot == replica && of.pod.has_started_since(entry));
             let cannot_start = snapshot.targets.iter().any(|TargetSnapshot { facts, pod, .. }| {
                 let is_new = pod.has_started_since(entry) || pod.uid != entry.spec.target.uid;
-                facts.slot == entry.spec.target.slot
+                facts.slot == replica
                     && is_new
                     && ((pod.node.is_none() && now.mono.since(facts.first_seen) >= NEXT_STEP_WITHIN)
                         || pod.waiting_reason == "CrashLoopBackOff")
@@ -113,16 +106,11 @@ pub(super) fn list_handling<'a>(
             let patience =
                 if step == Step::Resync && fetches_state(snapshot, entry) { STATE_WITHIN } else { patience };
             let is_late = restarted_at.is_some_and(|at| now.server.since(at) >= patience);
-            handling.insert(
-                entry.spec.target.slot.as_str(),
-                if is_late { Handling::Verifying } else { Handling::Repairing },
-            );
+            handling.insert(replica, if is_late { Handling::Verifying } else { Handling::Repairing });
         } else if has_just_failed(entry, now)
-            && let Some(next) = handling.get_mut(entry.spec.target.slot.as_str())
+            && let Some(next) = handling.get_mut(replica)
             && matches!(next, Handling::Blocked(_))
-            && (step == Step::Resync
-                || awaits_lock(decided, &entry.spec.target.slot)
-                || !snapshot.policy.needs.is_empty())
+            && (step == Step::Resync || awaits_lock(decided, replica) || !snapshot.policy.needs.is_empty())
         {
             *next = Handling::Repairing;
         }

@@ -1,6 +1,6 @@
 //! PURE. Connected chains: each relayer or oracle with the networks that it needs, and why it is late.
 
-use mainstay_resources::{NodeHealthPolicy, policy::Role};
+use mainstay_resources::{NodeHealthPolicy, policy::Role, reported::ConditionType};
 use serde::Serialize;
 
 use super::{RelayerValues, ShownHealth, State, names, networks::outdated_since};
@@ -64,18 +64,9 @@ pub fn paths(state: &State, network: &str) -> Vec<Path> {
 
 fn path(state: &State, policy: &NodeHealthPolicy) -> Path {
     let halted = |name: &String| {
-        let status = state
-            .networks
-            .iter()
-            .find(|network| network.metadata.name.as_ref() == Some(name))
-            .filter(|network| outdated_since(state, network).is_none())?
-            .status
-            .as_ref()?;
-        status
-            .conditions
-            .iter()
-            .find(|of| of.type_ == "ChainStalled" && of.status != "Unknown")
-            .map(|of| of.status == "True")
+        let network = state.find_network(name).filter(|network| outdated_since(state, network).is_none())?;
+        let stalled = ConditionType::ChainStalled.find(&network.status.as_ref()?.conditions)?;
+        (stalled.status != "Unknown").then_some(stalled.status == "True")
     };
     let others = policy.spec.joins.iter().filter(|name| **name != policy.spec.network);
     let networks: Vec<_> = [&policy.spec.network]

@@ -49,12 +49,7 @@ impl Overview {
             has_alarm: state.has_alarm,
             ..Self::default()
         };
-        let open_steps: Vec<_> = state
-            .remediations
-            .iter()
-            .map(AsRef::as_ref)
-            .filter(|of: &&NodeRemediation| !of.phase().is_final())
-            .collect();
+        let open_steps = state.list_open_steps();
         let mut networks = BTreeSet::new();
         for policy in state.policies.iter().filter(|policy| filter.accepts(policy)) {
             overview.add_policy(state, policy, &open_steps, filter);

@@ -76,6 +76,17 @@ pub enum Subject {
     Network,
 }
 
+impl Subject {
+    /// With the words that name it.
+    fn of_group(group: &FailoverGroup) -> (Self, String) {
+        let (namespace, name) = names(&group.metadata);
+        (
+            Self::Group { namespace: namespace.into(), name: name.into() },
+            format!("failover group {namespace}/{name}"),
+        )
+    }
+}
+
 impl ShownHealth {
     pub fn of(health: &str) -> Self {
         match health {
@@ -272,11 +283,9 @@ pub(super) fn list_of_network(network: &Network) -> Vec<Problem> {
 
 pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Problem> {
     use ConditionType::{Blocked, DoubleSigned, DuplicateKey, Invalid, Unlatched};
-    let (namespace, name) = names(&group.metadata);
     let conditions = group.status.as_ref().map_or(&[][..], |status| &status.conditions);
     let describe = |kind: ConditionType| {
-        let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
-        let label = format!("failover group {namespace}/{name}");
+        let (subject, label) = Subject::of_group(group);
         let mut problem =
             Problem::of_condition(subject, (&label, &group.spec.network), kind.find_true(conditions)?)?;
         problem.account.add_context(&format!("At present {}.", describe_signer(group)));
@@ -292,26 +301,15 @@ pub(super) fn list_of_group(group: &FailoverGroup) -> Vec<Problem> {
         .collect()
 }
 
-fn describe_group(
-    group: &FailoverGroup,
-    state: &str,
-    effect: &str,
-    evidence: String,
-    attention: Attention,
-) -> Problem {
-    let (namespace, name) = names(&group.metadata);
+fn describe_group(group: &FailoverGroup, state: &str, effect: &str, evidence: String) -> Problem {
+    let (subject, label) = Subject::of_group(group);
     let account = Account {
         evidence,
-        attention,
+        attention: Attention::Now,
         advice: "follow docs/failover/runbooks.md; `mainstay failover` lets a ready standby sign".to_owned(),
-        ..Account::new(format!("failover group {namespace}/{name} {effect}"))
+        ..Account::new(format!("{label} {effect}"))
     };
-    Problem::new(
-        (find_shown_health(&account), state),
-        Subject::Group { namespace: namespace.into(), name: name.into() },
-        &group.spec.network,
-        account,
-    )
+    Problem::new((find_shown_health(&account), state), subject, &group.spec.network, account)
 }
 
 /// All pods may be healthy meanwhile.
@@ -327,34 +325,28 @@ fn find_idle_key(group: &FailoverGroup) -> Option<Problem> {
         | Stopped => "does not sign",
         _ => return None,
     };
-    Some(describe_group(group, "Not signing", effect, ready.message.clone(), Attention::Now))
+    Some(describe_group(group, "Not signing", effect, ready.message.clone()))
 }
 
 /// No policy of this cluster shows the members of another.
 fn find_unfit_site(group: &FailoverGroup) -> Option<Problem> {
     let status = group.status.as_ref().filter(|status| status.arbiter.is_some() && status.holder.is_some())?;
     let member = status.members.iter().find(|member| !member.fit)?;
-    Some(describe_group(
-        group,
-        "Member unfit",
-        "has a member that cannot sign",
-        format!("{}: {}", member.name, member.message),
-        Attention::Now,
-    ))
+    let evidence = format!("{}: {}", member.name, member.message);
+    Some(describe_group(group, "Member unfit", "has a member that cannot sign", evidence))
 }
 
 fn find_uninstall(group: &FailoverGroup) -> Option<Problem> {
     let ready = ConditionType::Ready.find(&group.status.as_ref()?.conditions);
     let ready = ready.filter(|ready| ready.reason == ConditionReason::Uninstalled.name())?;
-    let (namespace, name) = names(&group.metadata);
+    let (subject, label) = Subject::of_group(group);
     let account = Account {
         since: Some(ready.last_transition_time.0),
         evidence: ready.message.clone(),
         attention: Attention::Now,
         advice: "install Mainstay again".to_owned(),
-        ..Account::new(format!("failover group {namespace}/{name} stops signing at its next restart"))
+        ..Account::new(format!("{label} stops signing at its next restart"))
     };
-    let subject = Subject::Group { namespace: namespace.into(), name: name.into() };
     Some(Problem::new((find_shown_health(&account), &ready.reason), subject, &group.spec.network, account))
 }
 

@@ -73,6 +73,11 @@ impl State {
         })
     }
 
+    /// The remediations that have not ended.
+    pub fn list_open_steps(&self) -> Vec<&NodeRemediation> {
+        self.remediations.iter().filter(|of| !of.phase().is_final()).map(AsRef::as_ref).collect()
+    }
+
     pub fn find_policy(&self, namespace: &str, name: &str) -> Option<&NodeHealthPolicy> {
         self.policies
             .iter()

@@ -36,8 +36,7 @@ impl Target {
         let policy = state
             .find_policy(namespace, name)
             .ok_or_else(|| format!("Namespace {namespace} has no policy {name}."))?;
-        let open_steps: Vec<_> =
-            state.remediations.iter().filter(|of| !of.phase().is_final()).map(AsRef::as_ref).collect();
+        let open_steps = state.list_open_steps();
         let has_pod = |pods: &[String]| pods.iter().any(|of| of == pod);
         let attention =
             list_of_policy(state, policy, &open_steps).into_iter().find(|problem| has_pod(&problem.pods));
