@@ -198,7 +198,7 @@ fn subject(args: &Args) -> Result<Subject, String> {
     let (family, mut source) = if let Some(source) = of_client {
         (Family::Other, source)
     } else if plain(of) == "metrics" {
-        let reads = find_variant(role, &EXPORTERS)
+        let reads = find_variant(role, &mainstay_core::signal::metrics::EXPORTERS)
             .map_err(|known| format!("unknown exporter: write metrics/ and one of {known}"))?;
         (Family::Other, page(&mut base, Some(reads)))
     } else {
@@ -286,18 +286,3 @@ fn address(text: &str) -> Result<String, String> {
 
 const ROLES: [Role; 6] =
     [Role::FullNode, Role::Sentry, Role::Validator, Role::Signer, Role::Relayer, Role::Oracle];
-
-const EXPORTERS: [Exporter; 12] = [
-    Exporter::CometBFT,
-    Exporter::EthereumExecution,
-    Exporter::EthereumConsensus,
-    Exporter::EthereumValidator,
-    Exporter::Substrate,
-    Exporter::Solana,
-    Exporter::Hermes,
-    Exporter::Rly,
-    Exporter::Hyperlane,
-    Exporter::Chainlink,
-    Exporter::Pyth,
-    Exporter::Machine,
-];

@@ -68,7 +68,6 @@ const fn may_lack_blocks(cause: Cause) -> bool {
 mod tests {
     use serde_json::json;
 
-    use super::*;
     use crate::incident::testing::{Answer, Bench};
 
     #[test]

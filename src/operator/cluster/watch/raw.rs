@@ -126,7 +126,7 @@ mod tests {
         let pods = decoded::<PodView>(&json!([pod("a", &json!({"nodeName": 5})), pod("b", &Value::Null)]));
         assert!(pods[0].as_ref().unwrap_err().why.starts_with("spec.nodeName"));
         assert_eq!(pods[1].as_ref().unwrap().name, "b");
-        assert!(decoded::<PodView>(&Value::Null).is_empty());
+        assert_eq!(decoded::<PodView>(&Value::Null).len(), 0);
     }
 
     #[test]

@@ -154,7 +154,7 @@ impl<K> Store<K> {
     }
 
     /// Stores an object, or its deletion.
-    pub(super) fn apply(&self, key: Key, entry: Option<Entry<K>>) {
+    pub(super) fn apply(&self, key: &Key, entry: Option<Entry<K>>) {
         self.inner.lock().apply(key, entry);
     }
 
@@ -165,7 +165,7 @@ impl<K> Store<K> {
         let is_gone = |key: &&Key| namespace.is_none_or(|own| key.namespace == *own) && !list.contains_key(key);
         let gone: Vec<_> = inner.entries.keys().filter(is_gone).map(|key| (key.clone(), None)).collect();
         for (key, entry) in gone.into_iter().chain(list.into_iter().map(|(key, entry)| (key, Some(entry)))) {
-            inner.apply(key, entry);
+            inner.apply(&key, entry);
         }
         inner.streams.entry(namespace.cloned()).or_default().alive_at = Some(at);
         if inner.streams.values().all(|health| health.alive_at.is_some()) {
@@ -189,11 +189,11 @@ impl<K> Entry<K> {
 }
 
 impl<K> Inner<K> {
-    fn apply(&mut self, key: Key, entry: Option<Entry<K>>) {
-        match (self.entries.get(&key), entry) {
+    fn apply(&mut self, key: &Key, entry: Option<Entry<K>>) {
+        match (self.entries.get(key), entry) {
             (Some(known), Some(entry)) if known.is_at(&entry.uid, &entry.version) => return,
             (_, Some(entry)) => self.entries.insert(key.clone(), entry),
-            (_, None) => self.entries.remove(&key),
+            (_, None) => self.entries.remove(key),
         };
         for dirty in self.subscribers.iter().filter_map(Weak::upgrade) {
             dirty.keys.lock().insert(key.clone());

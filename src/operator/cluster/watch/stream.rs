@@ -122,9 +122,9 @@ impl<K: Kind> Stream<K> {
                 }
                 Ok(Event::Apply(raw)) => {
                     let (key, entry) = self.store.decode(&raw);
-                    self.store.apply(key, Some(entry));
+                    self.store.apply(&key, Some(entry));
                 }
-                Ok(Event::Delete(raw)) => self.store.apply(raw.head.key(), None),
+                Ok(Event::Delete(raw)) => self.store.apply(&raw.head.key(), None),
                 // The connection broke, and the watcher continues from its version.
                 Err(watcher::Error::WatchFailed(kube::Error::ReadEvents(_))) => self.count_restart(),
                 Err(error) => return Err(error.into()),

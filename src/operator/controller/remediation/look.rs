@@ -106,13 +106,12 @@ impl RunningRemediation<'_> {
     }
 
     async fn read_live(&self) -> Result<Live, cluster::Failed> {
-        let (ctx, spec, actuator) = (self.ctx, &self.object.spec, &self.ctx.clients.actuator);
+        let (ctx, spec) = (self.ctx, &self.object.spec);
         let services = if self.order.step.is_a_rotation() {
             Some(ctx.list_services(&self.key.namespace).await?)
         } else {
             None
         };
-        let protected = |pod: &mainstay_core::pod::PodView| ctx.installation.is_protected(pod);
         // Always asked: only the snapshot below shows whether the target is silent.
         let peers = async {
             if plan::guards_of(self.order.step).contains(&Guard::Unconfirmed) {
@@ -121,15 +120,8 @@ impl RunningRemediation<'_> {
                 PeerView::Unread
             }
         };
-        let live = cluster::read_live(
-            actuator,
-            &self.key.namespace,
-            &spec.target.pod,
-            &ctx.installation.stop,
-            ctx.now().server,
-            cluster::Also { services: services.as_ref(), ..self.also() },
-            &protected,
-        );
+        let also = cluster::Also { services: services.as_ref(), ..self.also() };
+        let live = ctx.read_live(&self.key.namespace, &spec.target.pod, ctx.now().server, also);
         let (peers, live) = join(peers, live).await;
         Ok(Live { peers, ..live? })
     }
