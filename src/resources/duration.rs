@@ -16,9 +16,10 @@ pub struct Duration {
 
 /// A text is not a duration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("`{text}` is not a duration: {HELP}")]
+#[error("`{text}` is not a duration: {advice}")]
 pub struct DurationError {
     text: String,
+    advice: &'static str,
 }
 
 const HELP: &str = "write a whole number and one unit, such as 500ms, 30s, 5m or 4h; zero is not one";
@@ -61,18 +62,18 @@ impl FromStr for Duration {
     type Err = DurationError;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let refuse = || DurationError { text: text.chars().take(40).collect() };
+        let refuse = |advice| DurationError { text: text.chars().take(40).collect(), advice };
         let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-        if digits == 0 || digits > 6 || text.starts_with('0') {
-            return Err(refuse());
+        let number: u64 = text[..digits].parse().ok().filter(|number| *number > 0).ok_or_else(|| refuse(HELP))?;
+        if digits > 6 || text.starts_with('0') {
+            return Err(refuse("write at most six digits, and no leading zero"));
         }
-        let number: u64 = text[..digits].parse().map_err(|_| refuse())?;
         let unit = match &text[digits..] {
             "ms" => 1,
             "s" => 1000,
             "m" => 60_000,
             "h" => 3_600_000,
-            _ => return Err(refuse()),
+            _ => return Err(refuse(HELP)),
         };
         Ok(Self { millis: number * unit })
     }
@@ -95,6 +96,14 @@ inline_schema!(Duration, text_schema(10, PATTERN, HELP));
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn refusal_of_a_number_names_its_limits() {
+        for text in ["05m", "604800000ms"] {
+            let error = text.parse::<Duration>().unwrap_err().to_string();
+            assert!(error.ends_with("at most six digits, and no leading zero"), "{error}");
+        }
+    }
 
     #[test]
     fn duration_text_is_kept_when_parsed_and_written() {
