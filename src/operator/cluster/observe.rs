@@ -11,8 +11,8 @@ impl Kind for PodView {
     fn decode(json: &str) -> Result<Self, String> {
         // Tracking the path is slower, so that is done only for the error.
         serde_json::from_str(json).or_else(|_| {
-            serde_path_to_error::deserialize(&mut serde_json::Deserializer::from_str(json))
-                .map_err(|error| format!("{}: {}", error.path(), error.inner()))
+            let pod: serde_json::Value = serde_json::from_str(json).unwrap_or_default();
+            serde_path_to_error::deserialize(pod).map_err(|error| format!("{}: {}", error.path(), error.inner()))
         })
     }
 }

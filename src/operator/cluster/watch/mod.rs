@@ -80,7 +80,7 @@ pub struct WatchEnv {
     /// A client without retries and without a read timeout: `Clients::watcher`.
     pub client: Client,
     pub process: Environment,
-    /// Counts each list and each failure.
+    /// Counts each list, each failure and each watch that was cut.
     pub restarts: Family<WatchKind, Counter>,
 }
 

@@ -26,12 +26,15 @@ pub(super) struct Raw {
 }
 
 /// The identity and version of an object.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
-#[serde(default, rename_all = "camelCase")]
+#[derive(Clone, Debug, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Head {
+    #[serde(default)]
     namespace: String,
     name: String,
+    #[serde(default)]
     pub uid: String,
+    #[serde(default)]
     pub resource_version: String,
 }
 
@@ -127,6 +130,12 @@ mod tests {
         assert!(pods[0].as_ref().unwrap_err().why.starts_with("spec.nodeName"));
         assert_eq!(pods[1].as_ref().unwrap().name, "b");
         assert_eq!(decoded::<PodView>(&Value::Null).len(), 0);
+    }
+
+    #[test]
+    fn object_without_a_name_is_refused() {
+        let error = serde_json::from_str::<Raw>(r#"{"metadata": {"uid": "a"}}"#).unwrap_err();
+        assert!(error.to_string().starts_with("missing field `name`"), "{error}");
     }
 
     #[test]

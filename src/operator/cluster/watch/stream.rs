@@ -29,9 +29,9 @@ use crate::server::WatchKind;
 const WATCH_SECONDS: u32 = 25;
 /// Silence after which a list or a watch counts as dead. A second later, the watcher would reconnect without a list.
 const SILENCE: Duration = Duration::from_secs(WATCH_SECONDS as u64 + 4);
-/// The shortest time between two starts of a watch.
+/// Two watches in a row that end sooner count as a failure, to prevent a busy loop.
 const SHORT: Duration = Duration::from_secs(1);
-/// After a watcher has run for this long, the count of failures starts again.
+/// A watch that ends sooner was cut. After a watcher has run for this long, the count of failures starts again.
 const WELL: Duration = Duration::from_secs(20);
 /// The interval for listing again (milliseconds), plus up to half of it at random, even without errors. It limits how long a
 /// lost event can have an effect.
@@ -49,7 +49,7 @@ pub(super) struct Stream<K> {
 }
 
 /// The last thing that happened to a watch request.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy)]
 enum Traffic {
     Sent,
     /// It was accepted, or has brought data.
@@ -94,26 +94,27 @@ impl<K: Kind> Stream<K> {
         let mut events = pin!(watcher(api, watcher::Config::default().timeout(WATCH_SECONDS)));
         let list_at =
             Instant::now() + Duration::from_millis(LIST_AGAIN + self.env.process.random() % (LIST_AGAIN / 2));
-        let (asked, mut listed, mut next_start) = (self.env.process.clock.mono(), BTreeMap::new(), Instant::now());
+        let (asked, mut listed, mut starts) = (self.env.process.clock.mono(), BTreeMap::new(), [None; 2]);
         loop {
             let event = tokio::select! {
                 biased;
                 Ok(()) = traffic.changed() => {
-                    if *traffic.borrow() == Traffic::Received {
-                        self.note_life();
-                    } else {
-                        sleep_until(next_start).await;
-                        next_start = Instant::now() + SHORT;
+                    match *traffic.borrow() {
+                        Traffic::Received => self.note_life(),
+                        Traffic::Sent => self.note_start(&mut starts)?,
                     }
                     continue;
                 }
                 () = sleep_until(list_at) => return Ok(()),
                 // kube would log a whole list that it cannot parse, and pods may have secrets in their variables.
                 Some(event) = events.next().with_subscriber(Dispatch::none()) => event,
-                () = sleep(SILENCE) => return Err(Interruption(format!("no data for {} s", SILENCE.as_secs()), 0)),
+                () = sleep(SILENCE) => {
+                    return Err(Interruption(format!("no data from the API server for {} s", SILENCE.as_secs()), 0));
+                }
             };
             match event {
-                Ok(Event::Init) => {}
+                // After a broken connection, the watcher continues from its version.
+                Ok(Event::Init) | Err(watcher::Error::WatchFailed(kube::Error::ReadEvents(_))) => {}
                 Ok(Event::InitApply(raw)) => listed.extend([self.store.decode(&raw)]),
                 Ok(Event::InitDone) => {
                     // The list shows a state from after the request, so the request's time is a safe age.
@@ -125,11 +126,24 @@ impl<K: Kind> Stream<K> {
                     self.store.apply(&key, Some(entry));
                 }
                 Ok(Event::Delete(raw)) => self.store.apply(&raw.head.key(), None),
-                // The connection broke, and the watcher continues from its version.
-                Err(watcher::Error::WatchFailed(kube::Error::ReadEvents(_))) => self.count_restart(),
                 Err(error) => return Err(error.into()),
             }
         }
+    }
+
+    /// `starts`: those of the last two watches, the older first.
+    fn note_start(&self, starts: &mut [Option<Instant>; 2]) -> Result<(), Interruption> {
+        let [older, last] = std::mem::replace(starts, [starts[1], Some(Instant::now())]);
+        if older.is_some_and(|at| at.elapsed() < 2 * SHORT) {
+            return Err(Interruption(
+                "each watch ends at once: check the proxies in front of the API server".into(),
+                0,
+            ));
+        }
+        if last.is_some_and(|at| at.elapsed() < WELL) {
+            self.count_restart();
+        }
+        Ok(())
     }
 
     fn note_life(&self) {

@@ -194,10 +194,24 @@ async fn new_list_reports_only_what_has_changed() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn watches_that_end_at_once_do_not_cause_a_busy_loop() {
-    let rig = Rig::new([list(10, &[])].into_iter().chain(std::iter::repeat_n(Answer::Watch(Vec::new()), 1_000)));
-    rig.after(60).await;
-    assert!((30..=63).contains(&rig.asked().len()), "{} requests in a minute", rig.asked().len());
+async fn watches_that_end_at_once_are_replaced_by_rare_lists() {
+    let round = || [list(10, &[])].into_iter().chain(std::iter::repeat_n(Answer::Watch(Vec::new()), 2));
+    let rig = Rig::new((0..200).flat_map(|_| round()));
+    rig.after(120).await;
+    let first = rig.asked().len();
+    rig.after(300).await;
+    assert!(rig.asked().len() - first <= 3 * 21, "{} requests in 300 s", rig.asked().len() - first);
+    assert!(rig.store.waiting().is_some_and(|why| why.contains("ends at once")), "{:?}", rig.store.waiting());
+}
+
+#[tokio::test(start_paused = true)]
+async fn watches_that_are_cut_are_counted_and_resumed() {
+    let rig = Rig::new(
+        [list(10, &[])].into_iter().chain(std::iter::repeat_n(Answer::Watch(vec![Line::Pause(4_000)]), 9)),
+    );
+    rig.after(13).await;
+    assert_eq!(rig.asked(), ["LIST", "WATCH 10", "WATCH 10", "WATCH 10", "WATCH 10"]);
+    assert_eq!((rig.store.waiting(), rig.restarts()), (None, 4));
 }
 
 #[tokio::test(start_paused = true)]
