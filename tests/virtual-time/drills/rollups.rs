@@ -1,8 +1,11 @@
 //! op-node and its execution client.
 
-use mainstay_demo::drill::Outcome;
+use mainstay_demo::drill::{Outcome, Report};
 
-use super::{run_keeping_the_promises, times_of};
+use super::{
+    known_failures::{find_changes, list_breaches},
+    run, run_keeping_the_promises, times_of,
+};
 
 const FLEET: &str = "network: {family: EthereumExecution, blockTime: 2s, references: 1}, workloads: [
     {name: op-node, client: opNode, policy: {needs: [{policy: op-geth, match: SameOrdinal}]}},
@@ -46,8 +49,10 @@ fn hung_client_of_the_only_pair_is_restarted_without_references() {
     for pod in ["op-node-0", "op-geth-0"] {
         let fleet = FLEET.replace("references: 1", "references: 0");
         let events = format!("events: [{{fault: hung, targets: [{pod}], endedBy: [restart]}}]");
-        let report = run_keeping_the_promises(&format!("{fleet}, {events}, expect: repair, for: 12m"));
+        let report = run(&format!("{fleet}, {events}, expect: repair, for: 12m"));
         assert_eq!((report.outcome, report.restarts), (Outcome::Repaired, count_restarts(pod)), "{report:#?}");
+        find_changes("lone-pair", &[Report { name: format!("hung-{pod}"), ..report }], list_breaches)
+            .assert_none();
     }
 }
 
