@@ -27,6 +27,8 @@ pub(super) struct Answers {
     pub timed_out_at: Option<Mono>,
     /// Since when every poll has got a connection, and not even an error for an answer.
     pub hung_since: Option<Mono>,
+    /// Its last answer that was an error.
+    erred_at: Option<Mono>,
     /// The longest silence that its present process has ended by itself (milliseconds).
     longest_silence: u64,
 }
@@ -70,6 +72,12 @@ impl Answers {
         };
         self.silence.is_some_and(|silence| silence != Silence::Dropped)
             && self.first.zip(self.last).is_some_and(has_lasted)
+            && !self.sends_errors(now)
+    }
+
+    /// A process that answers with errors is alive, even if a request between them gets no answer.
+    pub fn sends_errors(&self, now: Mono) -> bool {
+        self.erred_at.is_some_and(|at| Some(at) > self.last && now.since(at) < PAUSE)
     }
 
     /// `is_new`: the pod was created while its policy was observed.
@@ -83,6 +91,7 @@ impl Answers {
             silence: None,
             timed_out_at: None,
             hung_since: None,
+            erred_at: None,
             longest_silence: 0,
         }
     }
@@ -148,6 +157,7 @@ impl Answers {
                 (has_accepted && of_policy.ever).then_some(Fault::Hung)
             }
             Err(Unknown::Invalid(_)) => {
+                self.erred_at = Some(poll.observed_at);
                 let by_another = of_policy.last.filter(|at| Some(*at) > self.last)?;
                 (poll.asked_at.since(by_another) <= errors_count_for?).then_some(Fault::Errors)
             }

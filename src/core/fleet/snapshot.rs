@@ -336,7 +336,7 @@ fn target_facts(
         head_risen_at: risen_at.unwrap_or(target.known_since),
         start: fleet.find_start(entry, target, now, server),
         running_for: target.pod.running_since.map(|since| server.since(since)),
-        hung: values.fault == Some(Fault::Hung) && is_silent,
+        hung: values.fault == Some(Fault::Hung) && is_silent && !target.answers.sends_errors(now),
         down: !target.pod.ready && is_silent,
         cut_off: target.answers.may_be_cut_off(&target.pod, any_cut_off),
         never_healthy: is_never_healthy(entry, target, now),

@@ -402,3 +402,12 @@ fn node_that_hangs_in_a_halt_that_references_show_is_not_restarted() {
     );
     assert_eq!((report.outcome, report.restarts), (Outcome::AlertedWithCause, 0), "{report:#?}");
 }
+
+#[test]
+fn request_that_hangs_between_errors_earns_no_second_restart() {
+    let report = run_keeping_the_promises(
+        "network: {family: CometBFT, references: 1}, workloads: [{name: nodes, pods: 3}], expect: alert, causes: [Failing, Hung],
+         events: [{fault: errors, lasts: 90s, every: 130s}, {fault: hung, targets: [nodes-0], at: 70s, lasts: 9s, every: 130s}], for: 20m",
+    );
+    assert_eq!(report.restarts, 1, "{report:#?}");
+}
