@@ -501,7 +501,9 @@ impl NamespaceChain {
             reference,
             stands_unconfirmed: self.stands_unconfirmed,
             has_fresh_head: own.is_some_and(|vote| {
-                vote.fresh(now).is_some() && self.is_recent(vote, self.stalled_after.max(self.slow_block()))
+                vote.fresh(now).is_some()
+                    && self.is_recent(vote, self.stalled_after.max(self.slow_block()))
+                    && (self.is_irregular || !vote.is_catching_up)
             }),
             witness_at: witness.map(|witness| witness.at),
             witness_within: witness.map_or(0, |witness| witness.within),

@@ -396,3 +396,22 @@ fn heads_upgrades_and_pace_of_another_namespace_change_nothing_for_a_node() {
         assert_eq!(shared.stalled_since(Mono(600_000)).is_some(), !references.is_empty(), "what the status shows");
     }
 }
+
+#[test]
+fn lone_node_has_no_fresh_head_while_it_catches_up() {
+    // Each poll has a head, and the age of that block.
+    let is_fresh_after = |polls: &[(u64, i64)]| {
+        let (mut chain, node, reported) = (Chain::new(&plan(&[])), voter("p", "a"), Reported::default());
+        let mut now = Mono(0);
+        for ((head, age), at) in polls.iter().zip((5..).step_by(5)) {
+            now = Mono(at * 1000);
+            chain.own(&node, &Seen { skew: Some(age * 1_000_000), ..seen(Ok(*head), at, &reported) });
+            chain.refresh(now);
+        }
+        chain.view(&node, now).has_fresh_head
+    };
+    assert!(!is_fresh_after(&[(100, 150), (110, 95)]), "it catches up");
+    assert!(is_fresh_after(&[(100, 150), (110, 95), (120, 40)]), "it has caught up");
+    assert!(is_fresh_after(&[(100, 90), (100, 95), (100, 100), (101, 90)]), "a clock is wrong");
+    assert!(is_fresh_after(&[(100, 90), (100, 95)]), "the chain pauses");
+}

@@ -1,6 +1,6 @@
 //! One voter: its last report, and for how long that counts.
 
-use crate::signal::{Mono, Reported, Unknown, Upgrade};
+use crate::signal::{Mono, Reported, Unknown, Upgrade, slow_block};
 
 /// The parts of a poll's result that concern the network.
 #[derive(Clone, Debug)]
@@ -38,6 +38,9 @@ pub(super) struct Vote {
     settled: (u64, u64, Mono),
     /// The age of its last new block when it got it (milliseconds), if blocks have times.
     age_at_rise: u64,
+    /// Whether that block was not recent, but newer than the one before had been. A pause of the chain or a wrong clock is
+    /// no such gain.
+    pub is_catching_up: bool,
     /// The newest result, and when.
     pub reported: Result<u64, Unknown>,
     pub observed_at: Mono,
@@ -69,6 +72,7 @@ impl Vote {
             step: None,
             settled: (0, 0, Mono(0)),
             age_at_rise: 0,
+            is_catching_up: false,
             reported: Err(Unknown::NotYet),
             observed_at: Mono(0),
             stale_after,
@@ -99,7 +103,12 @@ impl Vote {
             Ok(head) => {
                 if let Some((before, at)) = self.head.filter(|(before, _)| *head > *before) {
                     self.rose_before_at = self.rose_at.replace(*observed_at);
-                    self.age_at_rise = skew.and_then(|skew| (skew / 1000).try_into().ok()).unwrap_or(0);
+                    let age =
+                        |skew: Option<i64>| skew.and_then(|skew| (skew / 1000).try_into().ok()).unwrap_or(0_u64);
+                    let former_age = age(self.skew).saturating_sub(at.since(self.reached_at));
+                    self.age_at_rise = age(*skew);
+                    self.is_catching_up = self.age_at_rise > slow_block(block_time)
+                        && former_age.saturating_sub(self.age_at_rise) > block_time;
                     // A jump means that the node was catching up.
                     self.step =
                         (!super::is_jump(*head - before, observed_at.since(at), block_time)).then_some(*head);
