@@ -13,18 +13,10 @@ mod wire;
 fn page(key: &str) -> Notice {
     Notice {
         dedupe_key: key.to_owned(),
-        severity: Severity::Page,
         title: "val-0 makes no blocks".to_owned(),
         text: "head has been 81204 for 60 s".to_owned(),
         labels: BTreeMap::from([("target".to_owned(), "val-0".to_owned())]),
-        cause: None,
-        incident: None,
-        can_wait: false,
-        is_guess: false,
-        other_policies: Vec::new(),
-        has_recovered: false,
-        quote: None,
-        starts_at: "2026-01-02T03:04:05Z".parse().unwrap(),
+        ..Notice::blank(Severity::Page, "2026-01-02T03:04:05Z".parse().unwrap())
     }
 }
 
