@@ -96,7 +96,7 @@ const STATES: &[State] = &[
         derived: "first is_resumed timed_out_at",
         lost: &[
             (
-                "silence hung_since",
+                "silence hung_since erred_at",
                 "they name the cause, which the stored outage has; the history has the lost time",
             ),
             ("longest_silence", "without it, a process that pauses again gets at most one restart more"),
