@@ -7,8 +7,9 @@ use futures::{StreamExt, stream};
 use k8s_openapi::api::core::v1::Pod;
 use kube::{
     Api, ResourceExt,
-    api::{ListParams, WatchEvent, WatchParams},
+    api::ListParams,
     core::PartialObjectMeta,
+    runtime::{WatchStreamExt, watcher},
 };
 use mainstay_test_support::cluster::traffic::LABEL;
 use serde_json::json;
@@ -63,16 +64,15 @@ impl Endpoints {
         self.fleet.send("PATCH", &format!("{SLICES}/{service}"), json!({"endpoints": endpoints})).await;
     }
 
-    /// Removes the pods that leave the rotation, with five workers as Kubernetes does. Ends after some minutes.
+    /// Removes the pods that leave the rotation, with five workers as Kubernetes does. The API server may end a watch at any time.
     pub async fn follow(&mut self) {
-        let out = WatchParams::default().labels(&format!("{LABEL}=false"));
-        let mut events = open_pods(&self.fleet).watch(&out, "0").await.unwrap().boxed().ready_chunks(64);
+        let out = watcher::Config::default().labels(&format!("{LABEL}=false"));
+        let mut events =
+            watcher(open_pods(&self.fleet), out).default_backoff().applied_objects().boxed().ready_chunks(64);
         while let Some(arrived) = events.next().await {
             let mut services = Vec::new();
-            for event in arrived {
-                if let WatchEvent::Added(pod) = event.unwrap()
-                    && self.ready.get_mut(&pod.labels()["app"]).unwrap().remove(&pod.uid().unwrap())
-                {
+            for pod in arrived.into_iter().flatten() {
+                if self.ready.get_mut(&pod.labels()["app"]).unwrap().remove(&pod.uid().unwrap()) {
                     services.push(pod.labels()["app"].clone());
                 }
             }
