@@ -48,23 +48,25 @@ pub async fn list_label_bindings(client: &Client) -> kube::Result<Option<(&'stat
 }
 
 /// `None` for the pod of an operator, whose workload Mainstay cannot read.
-async fn read_owner(client: &Client, pod: &PodView) -> kube::Result<Option<Value>> {
+async fn read_owner(client: &Client, pod: &PodView, params: &GetParams) -> kube::Result<Option<Value>> {
     let owner =
         pod.owner.as_ref().filter(|of| ["StatefulSet", "ReplicaSet", "DaemonSet"].contains(&of.kind.as_str()));
     let Some(owner) = owner else { return Ok(None) };
     let kind = workloads(&pod.namespace, &format!("{}s", owner.kind.to_lowercase()));
-    let request = kind.get(&owner.name, &GetParams::default()).map_err(kube::Error::BuildRequest)?;
+    let request = kind.get(&owner.name, params).map_err(kube::Error::BuildRequest)?;
     unless_absent(client.request(request).await)
 }
 
 async fn has_label_in_template(client: &Client, pod: &PodView, label: &str) -> kube::Result<Option<bool>> {
-    let workload = read_owner(client, pod).await?;
+    let workload = read_owner(client, pod, &GetParams::default()).await?;
     Ok(workload.map(|workload| workload["spec"]["template"]["metadata"]["labels"][label] == "true"))
 }
 
 /// Whether its own workload selects the pod by the label of the rotation, as Kustomize's `commonLabels` brings about.
 pub async fn is_owned_by_label(client: &Client, pod: &PodView) -> kube::Result<bool> {
-    let Some(selector) = read_owner(client, pod).await?.map(|mut owner| owner["spec"]["selector"].take()) else {
+    // A selector cannot change, so the API server's cache may answer.
+    let owner = read_owner(client, pod, &GetParams::any()).await?;
+    let Some(selector) = owner.map(|mut owner| owner["spec"]["selector"].take()) else {
         return Ok(false);
     };
     Ok(selector["matchLabels"].get(IN_ROTATION).is_some()

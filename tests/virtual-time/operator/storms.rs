@@ -61,6 +61,38 @@ async fn pods_that_leave_together_heed_the_emergency_stop_and_leave_the_last_of_
 }
 
 #[tokio::test(start_paused = true)]
+async fn pods_of_many_workloads_leave_together_but_for_one_that_would_be_disowned() {
+    let (mut scenario, served) = (Scenario::empty(), json!({"app": FULL_NODES, IN_ROTATION: "true"}));
+    for name in name_pods("node", 20) {
+        let (mut workload, labels) =
+            (stateful_set(&name, 1), json!({"app": FULL_NODES, "node": name, IN_ROTATION: "true"}));
+        workload["spec"]["selector"]["matchLabels"] =
+            if name == "node-3" { labels.clone() } else { json!({"node": name}) };
+        workload["spec"]["template"]["metadata"]["labels"] = labels;
+        scenario.fleet.create(workload);
+    }
+    scenario.fleet.create(
+        json!({"apiVersion": "v1", "kind": "Service", "metadata": {"name": FULL_NODES, "namespace": "chain"},
+        "spec": {"selector": served, "ports": [{"port": 26657}]}}),
+    );
+    scenario.fleet.create(policy_with(FULL_NODES, "FullNode", &json!({})));
+    scenario.start_operator();
+    scenario.wait_until_healthy(20).await;
+    scenario.patch(STOP, &emergency_stop(Some("not yet"))).await;
+    name_pods("node", 7).for_each(|workload| scenario.hang(&format!("{workload}-0")));
+    sleep(20 * SECOND).await;
+    scenario.operators[0].intercept(|request| {
+        request.uri().path().contains("/statefulsets/").then_some(Interference::Delay(SECOND))
+    });
+    scenario.patch(STOP, &emergency_stop(None)).await;
+    sleep(20 * SECOND).await;
+    assert_eq!(serving(&scenario).len(), 14, "{}", scenario.describe());
+    assert!(serving(&scenario).iter().any(|pod| pod == "node-3-0"));
+    let remediation = scenario.wait_for_phase("node-0-0", "reroute", "Succeeded").await;
+    assert_eq!(remediation["status"]["otherPods"].as_array().unwrap().len(), 5, "{}", scenario.describe());
+}
+
+#[tokio::test(start_paused = true)]
 async fn emergency_stop_and_change_of_mode_end_a_batch_that_has_begun() {
     let observe = json!({"spec": {"mode": "Observe"}});
     let policy = format!("/apis/mainstay.dev/v1alpha1/namespaces/chain/nodehealthpolicies/{FULL_NODES}");

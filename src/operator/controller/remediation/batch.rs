@@ -1,6 +1,10 @@
 //! Changes the rotation of the pods that share the step of a remediation.
 
-use std::{collections::HashMap, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    iter,
+    sync::Arc,
+};
 
 use futures::future::join_all;
 use mainstay_core::{
@@ -31,7 +35,6 @@ impl RunningRemediation<'_> {
         }
         let Ok(services) = ctx.list_services(&self.key.namespace).await else { return batch };
         let (mut others, until) = (Others::default(), ctx.clock.mono().plus(WITHIN));
-        let mut disowning = HashMap::new();
         for target in &round.snapshot().targets {
             let pod = &target.pod;
             if pod.uid == self.order.uid
@@ -50,22 +53,31 @@ impl RunningRemediation<'_> {
                     continue;
                 }
             }
-            // The pods of a batch may belong to other workloads than the target.
-            if let Some(owner) =
-                pod.owner.as_ref().filter(|_| step == Step::Reroute && pod.switch() == Switch::Label)
-            {
-                if !disowning.contains_key(&owner.uid) {
-                    disowning.insert(
-                        &owner.uid,
-                        cluster::is_owned_by_label(&ctx.clients.actuator, pod).await.unwrap_or(true),
-                    );
-                }
-                if disowning[&owner.uid] {
-                    continue;
-                }
-            }
             batch.push(Arc::clone(pod));
         }
+        if step == Step::Reroute { self.keep_owned_pods(batch).await } else { batch }
+    }
+
+    /// Leaves out the pods whose workload would disown them, or was not read in time. Each may have a workload of its own.
+    async fn keep_owned_pods(&self, mut batch: Vec<Arc<PodView>>) -> Vec<Arc<PodView>> {
+        let owner_of =
+            |pod: &PodView| Some(pod.owner.as_ref().filter(|_| pod.switch() == Switch::Label)?.uid.clone());
+        let mut unread: BTreeMap<_, _> =
+            batch.iter().filter_map(|pod| Some((owner_of(pod)?, Arc::clone(pod)))).collect();
+        let (ctx, until) = (self.ctx, self.ctx.clock.mono().plus(WITHIN));
+        let mut keeping = BTreeSet::new();
+        while !unread.is_empty() && ctx.clock.mono() < until {
+            let some: Vec<_> = iter::from_fn(|| unread.pop_first()).take(AT_ONCE).collect();
+            let answers =
+                join_all(some.iter().map(|(_, pod)| cluster::is_owned_by_label(&ctx.clients.actuator, pod))).await;
+            keeping.extend(
+                some.into_iter()
+                    .zip(answers)
+                    .filter(|(_, disowns)| matches!(disowns, Ok(false)))
+                    .map(|((owner, _), _)| owner),
+            );
+        }
+        batch.retain(|pod| owner_of(pod).is_none_or(|owner| keeping.contains(&owner)));
         batch
     }
 
