@@ -16,6 +16,8 @@ use mainstay_resources::{IN_ROTATION, NodeHealthPolicy};
 use serde_json::Value;
 
 use super::{
+    Failed,
+    call::find,
     objects::{items, workloads},
     readiness::list_pods,
     scopes,
@@ -63,10 +65,10 @@ async fn has_label_in_template(client: &Client, pod: &PodView, label: &str) -> k
 }
 
 /// Whether its own workload selects the pod by the label of the rotation, as Kustomize's `commonLabels` brings about.
-pub async fn is_owned_by_label(client: &Client, pod: &PodView) -> kube::Result<bool> {
+pub async fn is_owned_by_label(client: &Client, pod: &PodView) -> Result<bool, Failed> {
     // A selector cannot change, so the API server's cache may answer.
-    let owner = read_owner(client, pod, &GetParams::any()).await?;
-    let Some(selector) = owner.map(|mut owner| owner["spec"]["selector"].take()) else {
+    let owner = find("read the workload", read_owner(client, pod, &GetParams::any())).await?;
+    let Some(selector) = owner.flatten().map(|mut owner| owner["spec"]["selector"].take()) else {
         return Ok(false);
     };
     Ok(selector["matchLabels"].get(IN_ROTATION).is_some()

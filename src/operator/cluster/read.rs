@@ -76,10 +76,8 @@ pub async fn read_live(
             let mut facts = facts(pod, now, protected(pod));
             if let Some(services) = also.services.filter(|_| facts.rotation.place != Place::Nowhere) {
                 let leaves_by_label = (facts.rotation.place, facts.rotation.switch) == (Place::In, Switch::Label);
-                let by_label = async {
-                    let read = || find("read the workload", dependents::is_owned_by_label(actuator, pod));
-                    Ok(leaves_by_label && read().await? == Some(true))
-                };
+                let by_label =
+                    async { Ok(leaves_by_label && dependents::is_owned_by_label(actuator, pod).await?) };
                 let (endpoints, is_owned_by_label) =
                     try_join(services.read_endpoints(actuator, pod), by_label).await?;
                 facts.rotation =

@@ -33,6 +33,7 @@ mod old_volumes;
 mod operator;
 mod options;
 mod own_health;
+mod owners;
 mod peers;
 mod policy;
 mod poll_threads;

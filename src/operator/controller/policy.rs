@@ -76,6 +76,9 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     snapshot.note_journal(&journal, now);
     super::inspection::wake(&ctx, &snapshot, &journal, now.mono);
     report::observe(&ctx, &object, &mut snapshot, now).await;
+    if leads {
+        ctx.read_owners_of_suspects(&snapshot).await;
+    }
     if large_policies::waits_for_siblings(&ctx, &snapshot) && has_just_failed(&ctx, &key, now.mono) {
         return Some(SOON);
     }

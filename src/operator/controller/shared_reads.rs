@@ -24,6 +24,7 @@ pub(super) struct SharedReads {
     stops: Answers<Stop, 1_000>,
     replicas: Answers<Vec<PodView>, 1_000>,
     machine_losses: Answers<Option<&'static str>, 10_000>,
+    owners: Answers<bool, 60_000>,
     ledger_turns: Mutex<BTreeMap<String, Arc<tokio::sync::Mutex<()>>>>,
 }
 
@@ -102,6 +103,12 @@ impl Context {
             &self.installation.pod,
         ));
         self.known.reads.replicas.get_or_read("", self.clock.mono(), read).await
+    }
+
+    /// `owner`: the uid of the pod's workload, whose selector cannot change.
+    pub(super) async fn is_owned_by_label(&self, owner: &str, pod: &PodView) -> Result<bool, Failed> {
+        let read = Box::pin(cluster::is_owned_by_label(&self.clients.actuator, pod));
+        self.known.reads.owners.get_or_read(owner, self.clock.mono(), read).await
     }
 
     pub(super) async fn read_machine_loss(&self, machine: &str) -> Result<Option<&'static str>, Failed> {

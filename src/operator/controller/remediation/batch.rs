@@ -1,15 +1,11 @@
 //! Changes the rotation of the pods that share the step of a remediation.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    iter,
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
     plan::{DecisionContext, LARGEST_BATCH, Step},
-    pod::{PodView, Switch},
+    pod::PodView,
     signal::Server,
     snapshot::{Live, PolicySnapshot, Stop},
 };
@@ -55,30 +51,7 @@ impl RunningRemediation<'_> {
             }
             batch.push(Arc::clone(pod));
         }
-        if step == Step::Reroute { self.keep_owned_pods(batch).await } else { batch }
-    }
-
-    /// Leaves out the pods whose workload would disown them, or was not read in time. Each may have a workload of its own.
-    async fn keep_owned_pods(&self, mut batch: Vec<Arc<PodView>>) -> Vec<Arc<PodView>> {
-        let owner_of =
-            |pod: &PodView| Some(pod.owner.as_ref().filter(|_| pod.switch() == Switch::Label)?.uid.clone());
-        let mut unread: BTreeMap<_, _> =
-            batch.iter().filter_map(|pod| Some((owner_of(pod)?, Arc::clone(pod)))).collect();
-        let (ctx, until) = (self.ctx, self.ctx.clock.mono().plus(WITHIN));
-        let mut keeping = BTreeSet::new();
-        while !unread.is_empty() && ctx.clock.mono() < until {
-            let some: Vec<_> = iter::from_fn(|| unread.pop_first()).take(AT_ONCE).collect();
-            let answers =
-                join_all(some.iter().map(|(_, pod)| cluster::is_owned_by_label(&ctx.clients.actuator, pod))).await;
-            keeping.extend(
-                some.into_iter()
-                    .zip(answers)
-                    .filter(|(_, disowns)| matches!(disowns, Ok(false)))
-                    .map(|((owner, _), _)| owner),
-            );
-        }
-        batch.retain(|pod| owner_of(pod).is_none_or(|owner| keeping.contains(&owner)));
-        batch
+        if step == Step::Reroute { ctx.keep_owned_pods(batch).await } else { batch }
     }
 
     /// The journal gets the pods of a batch after their writes, and so lacks them if those were interrupted. A policy has one lock
