@@ -11,7 +11,7 @@ use mainstay_resources::policy::Mode;
 use super::context::Context;
 use crate::cluster::{Failed, ServiceList};
 
-fn rotates_in_batches(snapshot: &PolicySnapshot) -> bool {
+pub(super) fn rotates_in_batches(snapshot: &PolicySnapshot) -> bool {
     let policy = &snapshot.policy;
     policy.mode == Mode::Enforce && policy.serves_clients() && snapshot.targets.len() >= LARGE_POLICY as usize
 }

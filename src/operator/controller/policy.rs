@@ -76,7 +76,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     snapshot.note_journal(&journal, now);
     super::inspection::wake(&ctx, &snapshot, &journal, now.mono);
     report::observe(&ctx, &object, &mut snapshot, now).await;
-    if leads {
+    if leads && large_policies::rotates_in_batches(&snapshot) {
         ctx.read_owners_of_suspects(&snapshot).await;
     }
     if large_policies::waits_for_siblings(&ctx, &snapshot) && has_just_failed(&ctx, &key, now.mono) {
