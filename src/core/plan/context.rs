@@ -159,8 +159,8 @@ impl<'a> Census<'a> {
             .map(|lock| lock.slot.clone())
             .collect();
         let mut census = Self { locked, policy: &snapshot.policy.id.uid, ..Self::default() };
-        census.all.trial_allowed = !has_failed_restart(snapshot, ledger, now);
         census.all.overloaded = snapshot.is_overloaded(now.mono);
+        census.all.trial_allowed = !has_failed_restart(snapshot, ledger, census.all.overloaded, now);
         census.all.new_targets = snapshot.new_targets;
         for target in &snapshot.targets {
             census.all.targets += 1;
@@ -238,14 +238,20 @@ impl<'a> Census<'a> {
     }
 }
 
-/// Whether a target was restarted in its current incident, and its pod has not been healthy since.
-fn has_failed_restart(snapshot: &PolicySnapshot, ledger: &NetworkLedgerSpec, now: Now) -> bool {
+/// Whether a target was restarted in its current incident, and its pod has not been healthy since. In an overload, a new pod is
+/// healthy only until it gets its load.
+fn has_failed_restart(
+    snapshot: &PolicySnapshot,
+    ledger: &NetworkLedgerSpec,
+    is_overloaded: bool,
+    now: Now,
+) -> bool {
     let policy = &snapshot.policy;
     let mut suspects = snapshot
         .targets
         .iter()
         .map(|target| &target.facts)
-        .filter(|facts| facts.never_healthy || facts.restart_has_failed);
+        .filter(|facts| facts.never_healthy || facts.restart_has_failed || is_overloaded);
     !ledger.slots.is_empty()
         && suspects.any(|facts| {
             let record = ledger::record(ledger, &policy.id.uid, &facts.slot, !policy.mode.acts());

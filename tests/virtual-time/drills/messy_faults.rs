@@ -168,6 +168,15 @@ fn overload_is_paged_once_and_with_its_cause() {
 }
 
 #[test]
+fn new_pod_that_works_until_it_gets_its_load_justifies_no_second_restart() {
+    let report = super::run(
+        "network: {family: EthereumConsensus, references: 2}, workloads: [{name: nodes, pods: 6, startsIn: 26s}],
+         events: [{fault: {overload: {load: 240}}, targets: [nodes], lasts: 16m}], expect: wait, causes: [Overloaded], for: 20m",
+    );
+    assert!(report.restarts <= 1, "{report:#?}");
+}
+
+#[test]
 fn node_that_hangs_during_an_overload_is_restarted() {
     let report = run_without_failure(
         "workloads: [{name: nodes, pods: 3}], events: [{fault: {overload: {load: 200}}, lasts: 15m}, {fault: hung,
