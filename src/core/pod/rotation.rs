@@ -18,7 +18,7 @@ pub struct Rotation {
     /// Whether its own readiness probe has taken it out of its Services.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fails_its_probe: bool,
-    /// Whether its workload selects it by the label, and would disown it. Only a live read knows that.
+    /// Whether its workload selects it by the label and would disown it, or may not be read. Only a live read knows that.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_owned_by_label: bool,
 }

@@ -56,23 +56,27 @@ async fn read_owner(client: &Client, pod: &PodView, params: &GetParams) -> kube:
     let Some(owner) = owner else { return Ok(None) };
     let kind = workloads(&pod.namespace, &format!("{}s", owner.kind.to_lowercase()));
     let request = kind.get(&owner.name, params).map_err(kube::Error::BuildRequest)?;
-    unless_absent(client.request(request).await)
+    client.request(request).await.map(Some)
 }
 
 async fn has_label_in_template(client: &Client, pod: &PodView, label: &str) -> kube::Result<Option<bool>> {
-    let workload = read_owner(client, pod, &GetParams::default()).await?;
+    let workload = unless_absent(read_owner(client, pod, &GetParams::default()).await)?.flatten();
     Ok(workload.map(|workload| workload["spec"]["template"]["metadata"]["labels"][label] == "true"))
 }
 
 /// Whether its own workload selects the pod by the label of the rotation, as Kustomize's `commonLabels` brings about.
+/// One that Mainstay may not read could do so.
 pub async fn is_owned_by_label(client: &Client, pod: &PodView) -> Result<bool, Failed> {
     // A selector cannot change, so the API server's cache may answer.
-    let owner = find("read the workload", read_owner(client, pod, &GetParams::any())).await?;
-    let Some(selector) = owner.flatten().map(|mut owner| owner["spec"]["selector"].take()) else {
-        return Ok(false);
+    let read = async {
+        let selector = match read_owner(client, pod, &GetParams::any()).await {
+            Err(kube::Error::Api(status)) if status.code == 403 => return Ok(true),
+            owner => owner?.unwrap_or_default()["spec"]["selector"].take(),
+        };
+        Ok(selector["matchLabels"].get(IN_ROTATION).is_some()
+            || items(&selector["matchExpressions"]).any(|term| term["key"] == IN_ROTATION))
     };
-    Ok(selector["matchLabels"].get(IN_ROTATION).is_some()
-        || items(&selector["matchExpressions"]).any(|term| term["key"] == IN_ROTATION))
+    Ok(find("read the workload", read).await? == Some(true))
 }
 
 /// Says which Service the successor of a pod would join only through Mainstay, and what to do. `is_labelled`: whether a policy

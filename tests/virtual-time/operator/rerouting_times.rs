@@ -4,14 +4,15 @@ use std::time::Duration;
 
 use axum::Router;
 use http::StatusCode;
+use mainstay_apiserver::{Effect, Fault};
 use mainstay_demo::virtual_time::Interference;
-use mainstay_test_support::fleet::NAMESPACE;
+use mainstay_test_support::fleet::{NAMESPACE, stateful_set};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
 use super::{
     scenario::{FULL_NODES, MINUTE, SECOND, Scenario, WARM_UP, goes_to, text},
-    service::{serving, start_behind_service},
+    service::{IN_ROTATION, serving, start, start_behind_service},
 };
 
 const POD: &str = "full-nodes-0";
@@ -55,6 +56,19 @@ async fn pod_whose_workload_selects_the_label_stays_in_its_service_and_is_restar
     scenario.hang(POD);
     scenario.wait_until_restarted(POD).await;
     assert_eq!(scenario.steps(POD), ["restart"], "{}", scenario.describe());
+}
+
+#[tokio::test(start_paused = true)]
+async fn pod_whose_workload_may_not_be_read_stays_in_its_service_and_is_restarted() {
+    let (mut nodes, labels) = (stateful_set(FULL_NODES, 2), json!({"app": FULL_NODES, IN_ROTATION: "true"}));
+    (nodes["kind"], nodes["spec"]["template"]["metadata"]["labels"]) = (json!("Deployment"), labels.clone());
+    let scenario = start(nodes, &labels).await;
+    let (path, effect) = ("/replicasets/".into(), Effect::Refused(403, None));
+    scenario.operators[0].api_faults().inject(Fault { method: "GET", path, after: 0, times: u32::MAX, effect });
+    let pod = serving(&scenario).remove(0);
+    scenario.hang(&pod);
+    sleep(10 * MINUTE).await;
+    assert_eq!(scenario.steps(&pod), ["restart"], "{}", scenario.describe());
 }
 
 #[tokio::test(start_paused = true)]

@@ -33,7 +33,8 @@ pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     }
     if rotation.is_owned_by_label {
         return Blocked::because(
-            "its workload selects the pod by mainstay.dev/in-rotation, and would disown it: take that label out of the selector",
+            "its workload would disown it if it selects by mainstay.dev/in-rotation, and does so or cannot be read: take that \
+             label out of the selector, or let Mainstay read the workload",
         );
     }
     if let Some(held) = stays(facts, rotation, step.stay, "in") {
