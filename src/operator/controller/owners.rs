@@ -1,10 +1,7 @@
 //! A workload that selects its pods by the label of the rotation would disown one that leaves. Each pod may have a workload of
 //! its own, so these are read several at a time, and while the pods are only suspect.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
@@ -26,24 +23,20 @@ fn find_owner(pod: &PodView) -> Option<&str> {
 
 impl Context {
     /// Leaves out the pods whose workload would disown them, or was not read in time.
-    pub(super) async fn keep_owned_pods(&self, mut pods: Vec<Arc<PodView>>) -> Vec<Arc<PodView>> {
-        let owners: BTreeMap<_, _> =
-            pods.iter().filter_map(|pod| Some((find_owner(pod)?.to_owned(), Arc::clone(pod)))).collect();
-        let (until, mut keeping) = (self.clock.mono().plus(WITHIN), BTreeSet::new());
-        for some in Vec::from_iter(owners).chunks(AT_ONCE) {
+    pub(super) async fn keep_owned_pods(&self, pods: Vec<Arc<PodView>>) -> Vec<Arc<PodView>> {
+        let (until, mut kept) = (self.clock.mono().plus(WITHIN), Vec::new());
+        for some in pods.chunks(AT_ONCE) {
             if self.clock.mono() >= until {
                 break;
             }
-            let answers = join_all(some.iter().map(|(owner, pod)| self.is_owned_by_label(owner, pod))).await;
-            keeping.extend(
-                some.iter()
-                    .zip(answers)
-                    .filter(|(_, disowns)| matches!(disowns, Ok(false)))
-                    .map(|((owner, _), _)| owner.clone()),
-            );
+            kept.extend(join_all(some.iter().map(|pod| self.keep_if_owned(pod))).await.into_iter().flatten());
         }
-        pods.retain(|pod| find_owner(pod).is_none_or(|owner| keeping.contains(owner)));
-        pods
+        kept
+    }
+
+    async fn keep_if_owned(&self, pod: &Arc<PodView>) -> Option<Arc<PodView>> {
+        let Some(owner) = find_owner(pod) else { return Some(Arc::clone(pod)) };
+        (!self.is_owned_by_label(owner, pod).await.ok()?).then(|| Arc::clone(pod))
     }
 
     /// The API server has time for this before the steps are due.
