@@ -9,6 +9,9 @@ use crate::{
     work::PAUSE,
 };
 
+/// A process that answers a fifth of its polls is silent for this long (milliseconds) once in a million times.
+const LONGEST_SILENCE_BY_CHANCE: u64 = 300_000;
+
 /// The answers of one target.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Answers {
@@ -31,6 +34,8 @@ pub(super) struct Answers {
     erred_at: Option<Mono>,
     /// The longest silence that its present process has ended by itself (milliseconds).
     longest_silence: u64,
+    /// Its silences since it last answered every poll for [`PAUSE`] (milliseconds), and the end of the last.
+    recent_silences: (u64, Mono),
 }
 
 /// The answers of all targets of a policy, since its ports last changed.
@@ -66,9 +71,12 @@ enum Silence {
 
 impl Answers {
     /// Whether it has answered for a while, and now hangs or refuses connections for much longer than it ever did and came back.
+    /// A process that answers only now and then has long silences by chance, so this one has to outlast them together.
     pub fn have_ended(&self, now: Mono) -> bool {
         let has_lasted = |(first, last): (Mono, Mono)| {
-            last.since(first) >= PAUSE && now.since(last) >= PAUSE.max(2 * self.longest_silence)
+            let (silences, ended_at) = self.recent_silences;
+            let by_chance = if last.since(ended_at) < PAUSE { silences.min(LONGEST_SILENCE_BY_CHANCE) } else { 0 };
+            last.since(first) >= PAUSE && now.since(last) >= PAUSE.max(2 * self.longest_silence).max(by_chance)
         };
         self.silence.is_some_and(|silence| silence != Silence::Dropped)
             && self.first.zip(self.last).is_some_and(has_lasted)
@@ -93,6 +101,7 @@ impl Answers {
             hung_since: None,
             erred_at: None,
             longest_silence: 0,
+            recent_silences: (0, Mono(0)),
         }
     }
 
@@ -134,6 +143,11 @@ impl Answers {
         match reachable {
             Ok(_) if has_answered => {
                 let silence = self.last.filter(|_| before.is_some()).map_or(0, |at| poll.observed_at.since(at));
+                if let Some(last) = self.last.filter(|_| silence > 0) {
+                    let (earlier, ended_at) = self.recent_silences;
+                    self.recent_silences =
+                        (silence + if last.since(ended_at) < PAUSE { earlier } else { 0 }, poll.observed_at);
+                }
                 (self.last, self.longest_silence) = (Some(poll.observed_at), self.longest_silence.max(silence));
                 self.first = self.first.or(self.last);
                 *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true, ..*of_policy };

@@ -54,6 +54,7 @@ impl PolicySnapshot {
         for (at, step) in taken.iter().filter(|(_, step)| step.spec.action.restart.is_some()) {
             restarts.entry(&step.spec.target.slot).or_default().push((*at, step));
         }
+        let is_overloaded = self.is_overloaded(now.mono);
         let signer = self.group.as_ref().and_then(|group| group.signer.as_ref());
         let mut worked_at = Vec::with_capacity(self.targets.len());
         for target in &mut self.targets {
@@ -64,18 +65,15 @@ impl PolicySnapshot {
             let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
             let restarted_at = last.map(|(at, _)| mono_of(*at, now));
             target.facts.past = describe_past(&self.policy, target, periods, restarted_at, is_standby);
+            // In an overload every pod works for a while, and then is silent for long enough to fire its rule.
+            target.facts.past.is_dead &= !is_overloaded;
             if known.is_some_and(|known| known.has_worked_and_died(entry, now.mono))
                 && target.facts.pace != Some(Pace::Signs)
             {
                 (target.facts.past.is_idle, target.facts.past.is_dead) = (true, true);
             }
         }
-        // In an overload every pod works for a while, and then is silent.
-        if self.is_overloaded(now.mono) {
-            for target in &mut self.targets {
-                target.facts.past.is_dead = false;
-            }
-        }
+
         let replicas: BTreeMap<_, _> = self
             .targets
             .iter()

@@ -177,6 +177,20 @@ fn new_pod_that_works_until_it_gets_its_load_justifies_no_second_restart() {
 }
 
 #[test]
+fn each_node_that_hangs_during_a_long_overload_is_restarted_before_it_ends() {
+    for (load, pods) in [(200, 3), (240, 5)] {
+        let report = super::run(&format!(
+            "network: {{family: CometBFT, references: 2}}, workloads: [{{name: nodes, pods: {pods}}}], events: [
+             {{fault: {{overload: {{load: {load}}}}}, targets: [nodes], lasts: 30m}},
+             {{fault: hung, targets: [nodes-0], at: 4m, endedBy: [restart]}},
+             {{fault: hung, targets: [nodes-1], at: 14m, endedBy: [restart]}}],
+             expect: repair, causes: [Overloaded, Hung], for: 25m"
+        ));
+        assert_eq!(report.restarts, 2, "{report:#?}");
+    }
+}
+
+#[test]
 fn node_that_hangs_during_an_overload_is_restarted() {
     let report = run_without_failure(
         "workloads: [{name: nodes, pods: 3}], events: [{fault: {overload: {load: 200}}, lasts: 15m}, {fault: hung,

@@ -101,7 +101,7 @@ fn misses_signatures(facts: &Facts<'_>) -> bool {
 
 /// Whether its silence needs no healthy sibling as evidence.
 fn is_certainly_silent(facts: &Facts<'_>) -> bool {
-    facts.target.hung || facts.target.down
+    facts.target.hung || facts.target.down || (facts.fleet.overloaded && facts.target.past.is_dead)
 }
 
 fn is_silent(facts: &Facts<'_>) -> bool {
@@ -117,8 +117,9 @@ fn may_try(facts: &Facts<'_>) -> bool {
     let is_alone = !locks.any(|lock| ledger::limits_others(lock) && lock.slot != target.slot);
     match target.past.trial {
         Trial::Passed => true,
-        // In an overload every pod works now and then, so that does not show another fault.
-        Trial::Unrelated if !facts.fleet.overloaded => is_alone,
+        // Work after the last trial shows another fault. In an overload every pod works now and then, so there the
+        // process has to be shown dead as well.
+        Trial::Unrelated if !facts.fleet.overloaded || target.past.is_dead => is_alone,
         Trial::Unrelated | Trial::Open => is_alone && facts.fleet.trial_allowed,
     }
 }
