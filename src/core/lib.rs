@@ -15,7 +15,7 @@ pub mod plan;
 pub mod pod;
 pub mod policy;
 pub mod remediation;
+pub mod replica;
 pub mod signal;
 pub mod snapshot;
-pub mod work;
 pub mod yaml;

@@ -18,8 +18,8 @@ pub struct SystemClock {
     origin: Instant,
 }
 
-/// The monotonic clock's start value (milliseconds): 24 hours, so that events of the day before the start have a time too.
-const START: u64 = 86_400_000;
+/// The monotonic clock's start value (milliseconds): a year, so that what earlier processes have seen has a time too.
+const START: u64 = 365 * 86_400_000;
 
 impl SystemClock {
     /// Starts a monotonic clock. Instants of two such clocks cannot be compared: create one per process.

@@ -16,4 +16,3 @@ mod label_docs;
 mod operator;
 mod signer;
 mod telemetry;
-mod unstored_state;

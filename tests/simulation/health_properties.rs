@@ -4,8 +4,9 @@ use std::sync::LazyLock;
 
 use mainstay_core::{
     chain::{Chain, NetworkView, ReferenceHead, Seen, Voter},
-    health::{HealthState, TargetState},
+    health::HealthState,
     policy::{Condition, NetworkPlan, Policy, Reference, Rule, Trigger, validate},
+    replica::{Replica, Subject},
     signal::{Mono, Poll, Reported as Facts, Signal, Unknown, Value},
 };
 use mainstay_resources::{
@@ -124,23 +125,23 @@ fn live(
     policy: &Policy,
     view: &NetworkView,
     history: &[Reported],
-    mut wakes: impl FnMut(&TargetState, Mono) -> bool,
-) -> (TargetState, Vec<HealthState>) {
+    mut wakes: impl FnMut(&Replica, Mono) -> bool,
+) -> (Replica, Vec<HealthState>) {
     let (polls, end) = polls(history);
     let mut polls = polls.into_iter().peekable();
-    let mut target = TargetState::new(policy, Mono(0));
+    let mut target = Replica::new(policy, Mono(0));
     target.evaluate(view, Mono(0));
     let mut kinds = Vec::new();
     for now in (1..=end).map(Mono) {
         let reported = polls.next_if(|poll| poll.observed_at == now);
         let wake = wakes(&target, now);
         if let Some(poll) = &reported {
-            target.file(poll, 0, STALE_AFTER);
+            target.values.file(poll, 0, STALE_AFTER);
         }
         if wake || reported.is_some() || now.0 == end {
             target.evaluate(view, now);
         }
-        kinds.push(target.health().kind);
+        kinds.push(target.health.kind);
     }
     (target, kinds)
 }
@@ -154,10 +155,10 @@ proptest! {
         let (always, _) = live(&policy, &view, &history, |_, _| true);
         let (seldom, _) = live(&policy, &view, &history, |_, _| false);
         let (sometimes, _) = live(&policy, &view, &history, |_, now| wakes >> (now.0 % 64) & 1 == 1);
-        // The history has the times of the evaluations. It decides nothing for rules like these.
+        // The meter of the rest has the times of the evaluations. It decides nothing for rules like these.
         let [always, seldom, sometimes] = [always, seldom, sometimes].map(|mut target| {
-            (target.work.history, target.work.verdict) = Default::default();
-            target
+            target.past.meters.retain(|(subject, _)| matches!(subject, Subject::Rule(_)));
+            (target.past.meters, target.health)
         });
         prop_assert_eq!(&always, &seldom);
         prop_assert_eq!(&always, &sometimes);
@@ -168,12 +169,7 @@ proptest! {
         rules in any_rules(), history in any_history(), view in any_view(),
     ) {
         let policy = policy(rules);
-        let mut last = Mono(0);
-        let (_, in_time) = live(&policy, &view, &history, |target, now| {
-            let due = target.next(&view, last).is_some_and(|at| at <= now);
-            last = now;
-            due
-        });
+        let (_, in_time) = live(&policy, &view, &history, |target, now| target.find_next_deadline().is_some_and(|at| at <= now));
         let (_, always) = live(&policy, &view, &history, |_, _| true);
         prop_assert_eq!(in_time, always);
     }
@@ -187,7 +183,7 @@ proptest! {
             let evaluated = Mono(now.0 - 1);
             let mut target = target.clone();
             target.evaluate(&view, evaluated);
-            assert!(target.next(&view, evaluated).is_none_or(|at| at > evaluated));
+            assert!(target.find_next_deadline().is_none_or(|at| at > evaluated));
             false
         });
     }
@@ -217,7 +213,7 @@ proptest! {
         let of = (samples + more).min(64);
         let policy = policy(vec![rule(Signal::Peers, Condition::Below(1_000_000), Trigger::Samples { samples, of })]);
         let view = NetworkView::default();
-        let mut target = TargetState::new(&policy, Mono(0));
+        let mut target = Replica::new(&policy, Mono(0));
         let (mut known, mut missing) = (Vec::new(), 0);
         for (reported, now) in reported.into_iter().zip((5..).step_by(5).map(Mono)) {
             missing = if reported.is_none() { missing + 1 } else { 0 };
@@ -226,10 +222,10 @@ proptest! {
             known.extend(reported);
             let value = reported.map(|breaches| Value::Whole(u64::from(!breaches))).ok_or(Unknown::NoAnswer);
             let poll = Poll { asked_at: now, observed_at: now, values: vec![(Signal::Peers, value)], ..Poll::default() };
-            target.file(&poll, 0, STALE_AFTER);
+            target.values.file(&poll, 0, STALE_AFTER);
             target.evaluate(&view, now);
             let breaches = known.iter().rev().take(of as usize).filter(|breaches| **breaches).count();
-            prop_assert_eq!(target.health().kind == HealthState::Unhealthy, breaches >= samples as usize);
+            prop_assert_eq!(target.health.kind == HealthState::Unhealthy, breaches >= samples as usize);
         }
     }
 
@@ -245,7 +241,7 @@ proptest! {
         let (polls, end) = polls(&history);
         let polls: Vec<_> = polls.into_iter().map(|poll| Poll { asked_at: poll.observed_at, ..poll }).collect();
         let view = NetworkView::default();
-        let mut target = TargetState::new(&policy, Mono(0));
+        let mut target = Replica::new(&policy, Mono(0));
         let mut naive = Naive::default();
         for now in 1..=end {
             let newest = polls.iter().rev().find(|poll| poll.observed_at.0 <= now);
@@ -253,10 +249,10 @@ proptest! {
             let breaches = known.and_then(|poll| poll.values[0].1.as_ref().ok()).map(|value| *value == Value::Whole(0));
             naive.tick(breaches, hold);
             if let Some(poll) = newest.filter(|poll| poll.observed_at.0 == now) {
-                target.file(poll, 0, STALE_AFTER);
+                target.values.file(poll, 0, STALE_AFTER);
             }
             target.evaluate(&view, Mono(now));
-            prop_assert_eq!(target.health().kind == HealthState::Unhealthy, naive.firing, "at {} ms", now);
+            prop_assert_eq!(target.health.kind == HealthState::Unhealthy, naive.firing, "at {} ms", now);
         }
     }
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use mainstay_core::{
     chain::NetworkView,
-    health::TargetState,
     policy::{Condition, Rule, Trigger},
+    replica::Replica,
     signal::{Mono, Poll, Signal, Unit, Value},
 };
 use mainstay_resources::policy::Severity;
@@ -118,14 +118,14 @@ fn candidates(signal: Signal, [low, middle, high]: Range, spacing: u64) -> Vec<R
 fn alerts(rule: &Rule, series: &Series, spacing: u64) -> usize {
     // Any signal that is read as it is stands in: the values of a derived one are given here.
     let signal = Signal::RpcLatency;
-    let mut state = TargetState::of_rules(&[Rule { signal, ..rule.clone() }], Mono(0));
+    let mut state = Replica::of_rules(&[Rule { signal, ..rule.clone() }], Mono(0));
     let (mut alerts, mut before) = (0, false);
     for (at, value) in series {
         let at = Mono(at.unsigned_abs());
         let values = vec![(signal, Ok(Value::Micros(whole(value * 1e6))))];
-        state.file(&Poll { asked_at: at, observed_at: at, values, ..Poll::default() }, 1, spacing * 3 / 2);
+        state.values.file(&Poll { asked_at: at, observed_at: at, values, ..Poll::default() }, 1, spacing * 3 / 2);
         state.evaluate(&NetworkView::default(), at);
-        let fires = state.health().findings.iter().any(|finding| finding.firing);
+        let fires = state.health.findings.iter().any(|finding| finding.firing);
         alerts += usize::from(fires && !before);
         before = fires;
     }

@@ -56,7 +56,7 @@ pub fn is_jump(blocks: u64, elapsed: u64, block_time: u64) -> bool {
 }
 
 /// An own node as a voter.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Voter {
     /// The first bytes of `target`. They decide most comparisons without reading a string: every poll looks a voter up.
     prefix: u64,

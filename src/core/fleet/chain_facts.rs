@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, snapshot::had_recent_block};
+use super::{Fleet, NetworkEntry, PolicyEntry, Replica, snapshot::had_recent_block};
 use crate::{
     chain::ReferenceHead,
     health::HealthState,
@@ -17,16 +17,16 @@ pub(super) fn chain_facts(
     fleet: &Fleet,
     network: &NetworkEntry,
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     upgrade: &UpgradeFacts,
     rises: &BTreeMap<&str, Mono>,
     now: Mono,
 ) -> ChainFacts {
     let policy = &entry.policy;
-    let stops_the_other_voter = target.state.latest_values.fault == Some(Fault::Hung) && fleet.is_lone_pair(entry);
-    let view = network.chain.view_without_blocks(&target.voter, now);
+    let stops_the_other_voter = target.values.fault == Some(Fault::Hung) && fleet.is_lone_pair(entry);
+    let view = network.chain.view_without_blocks(&target.membership.voter, now);
     let every = policy.sources.iter().map(|source| source.every).max().unwrap_or(0);
-    let own = || target.state.latest_values.peak(Signal::Head).map_or(0, |(height, _)| height);
+    let own = || target.values.peak(Signal::Head).map_or(0, |(height, _)| height);
     let head = view.reference.map_or_else(own, |head| head.height);
     let near = view.upgrade.filter(|upgrade| is_near(upgrade, head, network));
     ChainFacts {
@@ -41,10 +41,10 @@ pub(super) fn chain_facts(
         witnessed_halt: None,
         is_in_slow_block: fleet.find_end_of_block(entry, target, &network.chain, now).is_some(),
         pause: fleet.explain_by_pause(entry, target, &network.chain, now),
-        needs_target: (target.need_fails && fleet.signs_for_lone_node(entry))
+        needs_target: (target.membership.need_fails && fleet.signs_for_lone_node(entry))
             || (network.own_halt.is_some()
                 && (policy.role == Role::Validator || target.is_sequencer())
-                && target.state.health().kind != HealthState::Healthy
+                && target.health.kind != HealthState::Healthy
                 && fleet.halts_the_chain(entry, target, now)),
     }
 }
@@ -64,12 +64,12 @@ fn find_last_rise(
 pub(super) fn joined(
     networks: &BTreeMap<String, NetworkEntry>,
     policy: &Policy,
-    target: &TargetEntry,
+    target: &Replica,
     rises: &BTreeMap<&str, Mono>,
     now: Mono,
 ) -> Vec<JoinedFacts> {
     // A rule may fire sooner than a halt is certain, so a block since its breach is required as well.
-    let breach = target.state.health().firing().map(|finding| finding.breach_since).min();
+    let breach = target.health.firing().map(|finding| finding.breach_since).min();
     let facts = policy.joins.iter().map(|name| {
         let head = networks.get(name).and_then(|entry| entry.chain.head());
         let patience = networks.get(name).map_or(0, |entry| (5 * entry.plan.block_time).max(15_000));

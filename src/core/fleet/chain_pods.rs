@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::policy::{PortName, Role};
 
-use super::{Fleet, PolicyEntry, TargetEntry, probes::why_not_polled};
+use super::{Fleet, PolicyEntry, Replica, probes::why_not_polled};
 use crate::{
     pod::PodView,
     policy::{NetworkPlan, Policy},
@@ -17,7 +17,7 @@ pub struct ChainPod<'a> {
     pub policy: &'a Policy,
     pub pod: &'a PodView,
     entry: &'a PolicyEntry,
-    target: &'a TargetEntry,
+    target: &'a Replica,
     network: &'a NetworkPlan,
 }
 
@@ -28,13 +28,13 @@ impl<'a> ChainPod<'a> {
     }
 
     pub fn head(&self, now: Mono) -> Option<u64> {
-        self.target.state.latest_values.read(Signal::Head, now).whole()
+        self.target.values.read(Signal::Head, now).whole()
     }
 
     /// By its role, or by its voting power: a declared role may be wrong.
     pub fn signs(&self) -> bool {
         self.policy.role == Role::Validator
-            || self.target.state.latest_values.last_known(Signal::Signing).any(|last| last.micros > 0)
+            || self.target.values.last_known(Signal::Signing).any(|last| last.micros > 0)
     }
 
     /// That of a validator's key, as its polls have shown it.

@@ -36,7 +36,7 @@ impl Fleet {
         let mut touched = Touched::default();
         if let Some(target) = self.policies.get_mut(&key.policy).and_then(|entry| entry.targets.get_mut(&key.uid))
         {
-            target.state.file(poll, RANK, DISK_STALE_AFTER);
+            target.values.file(poll, RANK, DISK_STALE_AFTER);
             self.evaluate(&key.policy, &key.uid, now, &mut touched);
         }
         touched
@@ -47,7 +47,7 @@ impl Fleet {
         let entry = self.policies.get(policy)?;
         let mut first = None;
         for target in entry.targets.values() {
-            let why = match target.state.latest_values.read(Signal::DiskUsedRatio, now) {
+            let why = match target.values.read(Signal::DiskUsedRatio, now) {
                 Reading::Known(_) => return Some(Ok(())),
                 Reading::Unknown(why) => why,
             };

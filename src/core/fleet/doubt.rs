@@ -2,7 +2,7 @@
 
 use mainstay_resources::policy::Severity;
 
-use super::{Fleet, NetworkEntry, TargetEntry};
+use super::{Fleet, NetworkEntry, Replica};
 use crate::{
     health::HealthState,
     policy::{
@@ -35,7 +35,7 @@ impl Fleet {
     pub fn note_peer_question(&mut self, uid: &str, now: Mono) {
         for key in self.selecting.get(uid).into_iter().flatten() {
             if let Some(target) = self.policies.get_mut(key).and_then(|entry| entry.targets.get_mut(uid)) {
-                target.doubted_until = now.plus(AFTER_PEER_QUESTION);
+                target.membership.doubted_until = now.plus(AFTER_PEER_QUESTION);
             }
         }
     }
@@ -45,9 +45,9 @@ impl Fleet {
         let mut entries = self.selecting.get(uid).into_iter().flatten().filter_map(|key| self.policies.get(key));
         entries.any(|entry| {
             entry.targets.get(uid).is_some_and(|target| {
-                let health = target.state.health();
+                let health = &target.health;
                 health.kind != HealthState::Healthy
-                    || now < target.doubted_until
+                    || now < target.membership.doubted_until
                     || health.findings.iter().any(|finding| finding.signal.is_some())
                     || self.networks.get(&entry.policy.network).is_some_and(|of| is_close_to_upgrade(target, of))
             })
@@ -55,10 +55,10 @@ impl Fleet {
     }
 }
 
-fn is_close_to_upgrade(target: &TargetEntry, NetworkEntry { plan, chain, .. }: &NetworkEntry) -> bool {
+fn is_close_to_upgrade(target: &Replica, NetworkEntry { plan, chain, .. }: &NetworkEntry) -> bool {
     let chain = chain.seen_from(&target.pod.namespace);
     let is_close = |height: u64| {
-        let blocks = target.state.latest_values.peak(Signal::Head).and_then(|(head, _)| height.checked_sub(head));
+        let blocks = target.values.peak(Signal::Head).and_then(|(head, _)| height.checked_sub(head));
         blocks.is_some_and(|blocks| blocks <= (BEFORE_UPGRADE / chain.block_time().max(1)).max(2))
     };
     let mut upgrades = chain.upgrade().map(Scheduled::from).into_iter().chain(plan.scheduled());

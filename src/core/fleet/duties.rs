@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::Family;
 
-use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, Touched};
+use super::{Fleet, KeyRequest, PolicyEntry, Replica, Touched};
 use crate::{
     health::HealthState,
     policy::{DutyLimits, Key},
@@ -45,12 +45,12 @@ fn find_gap(proposals: &[Mono], clear_for: u64, now: Mono) -> Mono {
 }
 
 impl PolicyEntry {
-    fn keys_of<'a>(&'a self, validator: &TargetEntry) -> Vec<&'a String> {
+    fn keys_of<'a>(&'a self, validator: &Replica) -> Vec<&'a String> {
         self.signatures.key_of(validator).map_or_else(|| self.policy.declared_keys().collect(), |key| vec![key])
     }
 
     /// Sorted; `None` unless those of all these validators are known.
-    fn proposals_of(&self, validators: &[&TargetEntry], now: Mono) -> Option<Vec<Mono>> {
+    fn proposals_of(&self, validators: &[&Replica], now: Mono) -> Option<Vec<Mono>> {
         let (proposals, read_at) = self.proposals.as_ref().filter(|(_, at)| now.since(*at) <= FRESH_FOR)?;
         let mut all = Vec::new();
         for key in validators.iter().flat_map(|validator| self.keys_of(validator)) {
@@ -78,13 +78,8 @@ impl Fleet {
     }
 
     /// The validators of `entry` for whose proposals the restart of `failing` may wait now.
-    fn find_protected<'a>(
-        &self,
-        entry: &'a PolicyEntry,
-        failing: &TargetEntry,
-        now: Mono,
-    ) -> Vec<&'a TargetEntry> {
-        let health = failing.state.health();
+    fn find_protected<'a>(&self, entry: &'a PolicyEntry, failing: &Replica, now: Mono) -> Vec<&'a Replica> {
+        let health = &failing.health;
         let may_wait = |limits: DutyLimits| now.since(health.since) < limits.wait_at_most;
         if health.kind != HealthState::Unhealthy || !entry.policy.limits.duties.is_some_and(may_wait) {
             return Vec::new();
@@ -93,8 +88,8 @@ impl Fleet {
     }
 
     /// Why the restart of a target should wait.
-    pub(super) fn find_duty(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Option<Blocked> {
-        let health = target.state.health();
+    pub(super) fn find_duty(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> Option<Blocked> {
+        let health = &target.health;
         if health.kind != HealthState::Unhealthy {
             return None;
         }
@@ -156,16 +151,13 @@ impl Fleet {
 }
 
 /// The validator in the same pod, or else all of the policy.
-fn concerned<'a>(
-    entry: &'a PolicyEntry,
-    failing: &TargetEntry,
-) -> impl Iterator<Item = &'a TargetEntry> + use<'a> {
+fn concerned<'a>(entry: &'a PolicyEntry, failing: &Replica) -> impl Iterator<Item = &'a Replica> + use<'a> {
     let own = entry.targets.get(&failing.pod.uid);
     own.into_iter().chain(own.is_none().then(|| entry.targets.values()).into_iter().flatten()).map(AsRef::as_ref)
 }
 
-fn seems_idle(validator: &TargetEntry) -> bool {
-    let mut findings = validator.state.health().critical();
-    validator.need_fails
+fn seems_idle(validator: &Replica) -> bool {
+    let mut findings = validator.health.critical();
+    validator.membership.need_fails
         || findings.any(|of| matches!(of.signal, Some(Signal::LastSignedAge | Signal::BeaconNodes | Signal::Head)))
 }

@@ -2,7 +2,7 @@
 
 use mainstay_resources::RestartCost;
 
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
     plan::Step,
     pod::{DEFAULT_GRACE, PodView},
@@ -22,9 +22,7 @@ impl Fleet {
         let target = entry.targets.get(uid)?;
         let pod = &target.pod;
         // A signer needs its time to seal its term, and admission has checked that of a member.
-        if self.group_members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
-            || crate::pod::is_labelled_as_signer(&pod.labels)
-        {
+        if self.group_members.contains(&pod.key()) || crate::pod::is_labelled_as_signer(&pod.labels) {
             return None;
         }
         // The grace period is that of all containers, and each may have a policy of its own.
@@ -46,8 +44,8 @@ impl Fleet {
     }
 
     /// A closed port may be that of a process which shuts down or starts.
-    fn is_lifeless(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
-        let mut ports = target.state.latest_values.last_known(Signal::Reachable);
+    fn is_lifeless(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> bool {
+        let mut ports = target.values.last_known(Signal::Reachable);
         let is_long = |since| target.has_short_wait() || now.since(since) >= SILENT_FOR;
         target.answers.hung_since.is_some_and(is_long)
             && ports.all(|port| port.micros == 0 && is_long(port.since))
@@ -57,10 +55,10 @@ impl Fleet {
 
 /// What its database needs, whatever the pod has. A hung node that writes each block as it commits it has no state in memory to
 /// save, so it keeps its own period if its work is lost meanwhile, or if its owner has chosen a short one.
-fn find_needed_grace(entry: &PolicyEntry, target: &TargetEntry) -> Option<u64> {
+fn find_needed_grace(entry: &PolicyEntry, target: &Replica) -> Option<u64> {
     let policy = &entry.policy;
     let has_nothing_to_save =
-        policy.restart_cost() != RestartCost::High && target.state.latest_values.fault == Some(Fault::Hung);
+        policy.restart_cost() != RestartCost::High && target.values.fault == Some(Fault::Hung);
     let can_wait = policy.serves_clients() && entry.targets.len() > 1 && target.pod.grace >= DEFAULT_GRACE;
     policy.find_needed_grace().filter(|_| can_wait || !has_nothing_to_save)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use mainstay_resources::{NodeRemediation, Phase, RolloutSwitch};
 
-use super::{Fleet, PolicyEntry, TargetEntry, releases::find_last_taken};
+use super::{Fleet, PolicyEntry, Replica, releases::find_last_taken};
 use crate::{
     health::{HealthState, span},
     plan::steps::acted_at,
@@ -14,7 +14,7 @@ use crate::{
 };
 
 impl PolicyEntry {
-    fn find_signer(&self) -> Option<&TargetEntry> {
+    fn find_signer(&self) -> Option<&Replica> {
         Some(self.targets.get(self.signatures.group.as_ref()?.signer.as_ref()?)?)
     }
 
@@ -54,7 +54,7 @@ impl PolicyEntry {
     /// How a standby has failed when a rollout gave it the key. That stands until it has the key again, or another image.
     pub(super) fn explain_returned_key(
         &self,
-        target: &TargetEntry,
+        target: &Replica,
         journal: &[Arc<NodeRemediation>],
     ) -> Option<String> {
         let (pod, group) = (&target.pod, self.signatures.group.as_ref()?);
@@ -79,7 +79,7 @@ impl Fleet {
     /// What has to happen before this outdated member is replaced by one of `revision`.
     pub(super) fn prepare_group(
         &self,
-        (entry, next): (&PolicyEntry, &TargetEntry),
+        (entry, next): (&PolicyEntry, &Replica),
         revision: &str,
         journal: &[Arc<NodeRemediation>],
         now: Now,
@@ -87,7 +87,7 @@ impl Fleet {
         // Before the first term, no member has the key.
         let group = entry.signatures.group.as_ref().filter(|group| group.epoch > 0)?;
         let waits = |why: String| Some(RolloutState::Waits(why));
-        let works = next.state.health().kind != HealthState::Unhealthy;
+        let works = next.health.kind != HealthState::Unhealthy;
         if group.signer.as_ref() == Some(&next.pod.uid) {
             return if group.has_ready_standby {
                 Some(RolloutState::Switch { uid: next.pod.uid.clone(), revision: revision.into() })

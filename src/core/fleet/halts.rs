@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, KeyRequest, NetworkEntry, PolicyEntry, TargetEntry, slot_of};
+use super::{Fleet, KeyRequest, NetworkEntry, PolicyEntry, Replica};
 use crate::{
     chain::Motion,
+    health::PAUSE,
+    health::RECOVERY,
     policy::Key,
     signal::{Mono, Signal, slow_block},
     snapshot::OwnHalt,
-    work::{PAUSE, RECOVERY},
 };
 
 /// By the address of each validator of a `CometBFT` chain.
@@ -70,7 +71,7 @@ impl Fleet {
     }
 
     /// Whether the chain cannot go on while this target is as it is.
-    pub(super) fn halts_the_chain(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+    pub(super) fn halts_the_chain(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> bool {
         if target.is_sequencer() {
             return self.leads_the_rollup(entry, target);
         }
@@ -96,8 +97,7 @@ impl Fleet {
         let entries: Vec<_> = self.in_namespace(namespace).map(|(_, entry)| entry).filter(has_say).collect();
         let sequencers =
             entries.iter().flat_map(|entry| entry.targets.values()).filter(|target| target.is_sequencer());
-        let pause =
-            sequencers.map(|target| target.state.work.sequencing.longest_pause(known.plan.block_time)).max();
+        let pause = sequencers.map(|target| target.sequencing.longest_pause(known.plan.block_time)).max();
         let since = match chain.motion(pause.unwrap_or(slow_block(known.plan.block_time)), now) {
             Motion::Stands { since } => since,
             Motion::Moves | Motion::Unknown => chain.stalled_since(now)?,
@@ -107,11 +107,10 @@ impl Fleet {
             entry.targets.values().filter(move |target| self.halts_the_chain(entry, target, now))
         });
         // One that has failed during a halt is not its cause.
-        let was_there =
-            |target: &TargetEntry| target.known_since < since && target.healthy_at.since(since) > RECOVERY;
+        let was_there = |target: &Replica| target.known_since < since && target.healthy_at.since(since) > RECOVERY;
         let targets: Vec<_> = targets.filter(|target| target.is_sequencer() || !was_there(target)).collect();
         let is_sequencer = targets.first()?.is_sequencer();
-        let is_stopped = targets.iter().any(|target| target.state.work.sequencing.is_stopped());
+        let is_stopped = targets.iter().any(|target| target.sequencing.is_stopped());
         let pods: BTreeSet<_> =
             targets.iter().map(|target| format!("{}/{}", target.pod.namespace, target.pod.name)).collect();
         let failing_need = entries.into_iter().find_map(|entry| {
@@ -124,21 +123,21 @@ impl Fleet {
 }
 
 impl PolicyEntry {
-    fn find_key(&self, validator: &TargetEntry) -> Option<&str> {
+    fn find_key(&self, validator: &Replica) -> Option<&str> {
         self.signatures
             .key_of(validator)
             .map(String::as_str)
-            .or_else(|| self.expected_duties.key_of(&slot_of(&validator.pod)))
+            .or_else(|| self.expected_duties.key_of(&validator.name.as_str()))
     }
 
     /// Whether a validator does not answer, lacks its key, or has only just started again. A silence in which it has gone on
     /// signing up to the last block has not stopped the chain.
-    fn is_absent(&self, validator: &TargetEntry, now: Mono) -> bool {
+    fn is_absent(&self, validator: &Replica, now: Mono) -> bool {
         let (signed_at, answers) = (self.signatures.signed_to_the_last(validator), &validator.answers);
         // After a time of rare answers it may have hung for good.
         let has_stopped = signed_at <= answers.last && answers.last.is_some_and(|at| now.since(at) >= PAUSE);
         answers.first.is_none_or(|first| now.since(first) < PAUSE)
-            || validator.state.health().critical().any(|finding| match finding.signal {
+            || validator.health.critical().any(|finding| match finding.signal {
                 Some(Signal::Reachable) => has_stopped || signed_at <= Some(finding.breach_since),
                 signal => signal == Some(Signal::DutiesLost),
             })

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use super::{Fleet, TargetEntry, TargetKey};
-use crate::{cause::LoggedCause, policy::Key, signal::Mono, snapshot::Inspection};
+use super::{Fleet, TargetKey};
+use crate::{policy::Key, signal::Mono, snapshot::Inspection};
 
 impl Fleet {
     /// Returns whether anything but its time has changed.
@@ -22,14 +22,6 @@ impl Fleet {
     pub fn last_worked(&self, policy: &Key, uid: &str) -> Option<Mono> {
         let entry = self.policies.get(policy)?;
         let target = entry.targets.get(uid)?;
-        Some(entry.history.health[target.slot].map_or(target.first_seen, |health| health.until))
-    }
-}
-
-impl TargetEntry {
-    /// A line of an earlier outage explains nothing.
-    pub(super) fn logged_cause(&self) -> Option<&LoggedCause> {
-        let logged = self.inspection.as_ref()?.logged.as_ref()?;
-        (self.state.healthy_since().is_none() && logged.read_at > self.healthy_at).then_some(logged)
+        Some(target.past.work.map_or(target.first_seen, |health| health.until))
     }
 }

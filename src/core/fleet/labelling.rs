@@ -4,7 +4,7 @@ use std::{borrow::Cow, sync::Arc};
 
 use mainstay_resources::{IN_ROTATION, PROXY_OF};
 
-use super::{Fleet, PolicyEntry, TargetEntry, replacements::is_needed_before_it_has_caught_up};
+use super::{Fleet, PolicyEntry, Replica, replacements::is_needed_before_it_has_caught_up};
 use crate::{pod::PodView, policy::Key};
 
 impl Fleet {
@@ -53,7 +53,7 @@ impl Fleet {
 
     /// Only an acting policy begins to label a workload, because only users who may delete pods can write one. It goes on in
     /// every mode: otherwise the next rollout after a return to `Observe` would empty the Services.
-    fn gets_label(&self, key: &Key, entry: &PolicyEntry, target: &TargetEntry) -> bool {
+    fn gets_label(&self, key: &Key, entry: &PolicyEntry, target: &Replica) -> bool {
         let has_begun = || {
             self.labelled_workloads
                 .get(key)
@@ -74,11 +74,11 @@ fn adds_label(entry: &PolicyEntry) -> bool {
 
 /// A new pod gets it at once, as from a template, unless it [has to catch up](Fleet::has_to_catch_up). A failing one waits: some operators reset the labels of their pods,
 /// which must not return it to its Service.
-fn needs_label(entry: &PolicyEntry, target: &TargetEntry) -> bool {
+fn needs_label(entry: &PolicyEntry, target: &Replica) -> bool {
     let pod = &target.pod;
     let takes_part = pod.labels.contains_key(IN_ROTATION) || pod.gate.is_some();
     let is_left_alone = pod.ignored || pod.terminating || pod.finished;
     !takes_part
         && !is_left_alone
-        && (target.state.health().grounds().next().is_none() || is_needed_before_it_has_caught_up(entry, target))
+        && (target.health.grounds().next().is_none() || is_needed_before_it_has_caught_up(entry, target))
 }

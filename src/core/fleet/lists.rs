@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_resources::policy::Role;
+use mainstay_resources::policy::{FormerImage, Role};
 
 use super::{Fleet, TargetKey, view};
 use crate::{
     health::HealthState,
+    health::PAUSE,
     policy::{Key, NetworkPlan, Policy, SourceKind},
-    signal::{Mono, PeerObservation, Reading, Signal, Unknown},
-    work::{Loss, PAUSE},
+    signal::{Mono, Now, PeerObservation, Reading, Signal, Unknown},
 };
 
 impl Fleet {
@@ -35,7 +35,7 @@ impl Fleet {
     pub fn health_states(&self) -> BTreeMap<HealthState, u32> {
         let mut counts = BTreeMap::new();
         for target in self.policies.values().flat_map(|entry| entry.targets.values()) {
-            *counts.entry(target.state.health().kind).or_default() += 1;
+            *counts.entry(target.health.kind).or_default() += 1;
         }
         counts
     }
@@ -45,7 +45,7 @@ impl Fleet {
         let entry = self.policies.get(&key.policy);
         let target = entry.and_then(|entry| Some((entry, entry.targets.get(&key.uid)?)));
         target.map_or(Reading::Unknown(Unknown::NotYet), |(entry, target)| {
-            target.state.read(signal, &view(&self.networks, &entry.policy, &target.voter, now), now)
+            target.read(signal, &view(&self.networks, &entry.policy, &target.membership.voter, now), now)
         })
     }
 
@@ -62,8 +62,7 @@ impl Fleet {
             .iter()
             .filter(|source| matches!(source.kind, SourceKind::CometBft { rest: Some(_), .. }));
         let ranks = chains.filter_map(|source| policy.rank(&source.name));
-        let reported =
-            ranks.filter_map(|rank| target.state.latest_values.reported_by(Signal::Tombstoned, rank, now));
+        let reported = ranks.filter_map(|rank| target.values.reported_by(Signal::Tombstoned, rank, now));
         reported.filter(|reported| reported.value.micros() > Some(0)).map(|reported| reported.observed_at).max()
     }
 
@@ -74,7 +73,7 @@ impl Fleet {
             return PeerObservation::Unknown { why: "this replica does not watch the pod".into() };
         };
         // Two replicas rarely have a failed poll of such a pod at the same moment.
-        if let Some(fault) = entry.targets[pod].state.work.verdict.of(Loss::Answers)
+        if let Some(fault) = entry.targets[pod].past.fault(Signal::Reachable)
             && fault.is_unreliable
             && fault.is_proven
             && now.since(fault.observed_at) < PAUSE
@@ -98,6 +97,25 @@ impl Fleet {
 
     pub fn networks(&self) -> Vec<Arc<NetworkPlan>> {
         self.networks.values().map(|entry| Arc::clone(&entry.plan)).collect()
+    }
+}
+
+impl Fleet {
+    /// For the status of a policy with the step `rollout`.
+    pub fn list_former_images(&self, key: &Key, known: &[FormerImage], now: Now) -> Vec<FormerImage> {
+        let entry = self.policies.get(key).filter(|entry| entry.policy.escalation.rollout.is_some());
+        let images = entry.into_iter().flat_map(|entry| {
+            entry.targets.values().filter_map(|of| Some((&of.name, of.find_good_image(&entry.policy, now.mono)?)))
+        });
+        let describe = |(replica, (image, at)): (&String, (&String, Mono))| {
+            let listed = known.iter().find(|of| (&of.replica, &of.image) == (replica, image)).cloned();
+            listed.unwrap_or_else(|| FormerImage {
+                replica: replica.clone(),
+                image: image.clone(),
+                until: now.wall_of(at).to_time(),
+            })
+        };
+        images.take(256).map(describe).collect()
     }
 }
 

@@ -5,11 +5,11 @@
 
 use std::collections::BTreeMap;
 
-use super::{Fleet, KeyRequest, PolicyEntry, TargetEntry, Touched, attesting::may_get_duties};
+use super::{Fleet, KeyRequest, PolicyEntry, Replica, Touched};
 use crate::{
     policy::{Key, Policy, two_epochs},
+    replica::roles::MissingWork,
     signal::{Mono, Signal, metrics::ATTESTATIONS},
-    work::MissingWork,
 };
 
 /// Milliseconds between two questions.
@@ -62,13 +62,13 @@ impl Policy {
     }
 }
 
-fn reports_none(target: &TargetEntry, signal: Signal) -> bool {
-    target.state.latest_values.last_known(signal).any(|last| last.micros == 0)
+fn reports_none(target: &Replica, signal: Signal) -> bool {
+    target.values.last_known(signal).any(|last| last.micros == 0)
 }
 
 /// The time (milliseconds) since the client's own count of attestations rose.
-fn counted_age(target: &TargetEntry, now: Mono) -> Option<u64> {
-    let count = target.state.latest_values.last_known(ATTESTATIONS).next()?;
+fn counted_age(target: &Replica, now: Mono) -> Option<u64> {
+    let count = target.values.last_known(ATTESTATIONS).next()?;
     (count.micros > 0).then(|| now.since(count.since))
 }
 
@@ -77,7 +77,7 @@ impl Liveness {
         self.last.filter(|(_, at)| now.since(*at) <= FRESH_FOR)
     }
 
-    fn of(&self, target: &TargetEntry, now: Mono) -> Option<LiveKeys> {
+    fn of(&self, target: &Replica, now: Mono) -> Option<LiveKeys> {
         self.fresh(now).filter(|_| self.holder.as_ref() == Some(&target.pod.uid)).map(|(read, _)| read)
     }
 
@@ -111,19 +111,19 @@ impl Liveness {
     }
 
     /// Its `last_signed_age` (milliseconds); `None` where the client's counters decide.
-    pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+    pub fn age(&self, target: &Replica, block_time: u64, now: Mono) -> Option<u64> {
         let unseen_for = self.unseen_for(target, block_time, now)?;
         Some(counted_age(target, now).map_or(unseen_for, |counted| counted.min(unseen_for)))
     }
 
     /// A client that signs gains nothing by a restart, and yet a person has to know if its attestations are lost.
-    pub fn find_doubt(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<MissingWork> {
+    pub fn find_doubt(&self, target: &Replica, block_time: u64, now: Mono) -> Option<MissingWork> {
         let longest = two_epochs(block_time);
         (self.unseen_for(target, block_time, now)? > longest && counted_age(target, now)? <= longest)
             .then_some(NOT_SEEN)
     }
 
-    fn unseen_for(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+    fn unseen_for(&self, target: &Replica, block_time: u64, now: Mono) -> Option<u64> {
         let read = self.of(target, now)?;
         let Some((epoch, at)) = self.missing_since else { return Some(0) };
         let able_for = now.since(self.excused_at.max(target.answers.first?));
@@ -131,12 +131,12 @@ impl Liveness {
     }
 
     /// While its keys are live: a time after which one has attested.
-    pub fn signed_at(&self, target: &TargetEntry, now: Mono) -> Option<Mono> {
+    pub fn signed_at(&self, target: &Replica, now: Mono) -> Option<Mono> {
         self.of(target, now)?.newest.map(|_| self.signed_at)
     }
 
     /// Whether no attestation of this pod has been seen; `None` if no beacon node says.
-    pub fn awaits_first(&self, target: &TargetEntry, now: Mono) -> Option<bool> {
+    pub fn awaits_first(&self, target: &Replica, now: Mono) -> Option<bool> {
         let (_, read_at) = self.fresh(now)?;
         // Only the next answer shows whether a new pod has the keys.
         (read_at < target.first_seen || self.of(target, now).is_some())
@@ -163,9 +163,9 @@ impl Fleet {
         let holder = holders.next().filter(|_| holders.next().is_none());
         let is_excused = holder.is_none_or(|holder| {
             liveness.holder.as_ref() != Some(&holder.pod.uid)
-                || holder.need_fails
+                || holder.membership.need_fails
                 || reports_none(holder, Signal::BeaconNodes)
-                || (reports_none(holder, Signal::Signing) && may_get_duties(holder, now))
+                || (reports_none(holder, Signal::Signing) && holder.may_get_duties(now))
         });
         if is_excused {
             liveness.excused_at = now;

@@ -2,7 +2,7 @@
 
 use mainstay_resources::policy::ExpectedDuty;
 
-use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, attesting::may_get_duties, slot_of};
+use super::{Fleet, PolicyEntry, Replica, TargetKey};
 use crate::{
     policy::{Key, SourceKind},
     signal::{
@@ -15,14 +15,14 @@ impl Fleet {
     pub(super) fn note_duties(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono) -> Option<()> {
         let entry = self.policies.get(&key.policy)?;
         let (target, rank) = (entry.targets.get(&key.uid)?, entry.policy.rank(source)?);
-        target.state.latest_values.rank_of(Signal::Signing).filter(|owner| *owner == rank)?;
+        target.values.rank_of(Signal::Signing).filter(|owner| *owner == rank)?;
         let is_intended = self.may_have_no_duties(entry, target);
         let PolicyEntry { policy, targets, expected_duties, .. } = self.policies.get_mut(&key.policy)?;
         let (target, source) = (targets.get_mut(&key.uid)?, policy.source(source)?);
         // A Solana validator changes its identity for maintenance, and is judged by the votes of the former one meanwhile.
         let address =
             poll.reported.address.as_deref().filter(|_| matches!(source.kind, SourceKind::CometBft { .. }));
-        let replica = slot_of(&target.pod);
+        let replica = target.name.as_str();
         let is_lost = match poll.whole(Signal::Signing) {
             _ if is_intended => {
                 expected_duties.forget(&replica);
@@ -38,13 +38,13 @@ impl Fleet {
         };
         let values =
             vec![(Signal::DutiesLost, is_lost.map(|lost| Value::Whole(lost.into())).ok_or(Unknown::Unsupported))];
-        target.state.file(&Poll { values, reported: Reported::default(), ..*poll }, rank, source.stale_after());
+        target.values.file(&Poll { values, reported: Reported::default(), ..*poll }, rank, source.stale_after());
         Some(())
     }
 
     /// Whether its owner has said so, a failover group decides who signs, or another replica has its key.
-    fn may_have_no_duties(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
-        let (pod, replica) = (&target.pod, slot_of(&target.pod));
+    fn may_have_no_duties(&self, entry: &PolicyEntry, target: &Replica) -> bool {
+        let (pod, replica) = (&target.pod, target.name.as_str());
         let lost_key = entry
             .expected_duties
             .key_of(&replica)
@@ -59,7 +59,7 @@ impl Fleet {
         };
         pod.details.expects_no_duties
             || entry.policy.escalation.failover.is_some()
-            || self.group_members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
+            || self.group_members.contains(&pod.key())
             || lost_key.is_some_and(has_moved)
     }
 
@@ -70,18 +70,18 @@ impl Fleet {
 }
 
 /// Some nodes learn of their duties a while after their start, and forget them during a sync.
-fn knows_the_active_set(target: &TargetEntry, now: Mono) -> bool {
-    let values = &target.state.latest_values;
-    target.answers.first.is_some_and(|first| now.since(first) >= crate::work::RECOVERY)
+fn knows_the_active_set(target: &Replica, now: Mono) -> bool {
+    let values = &target.values;
+    target.answers.first.is_some_and(|first| now.since(first) >= crate::health::RECOVERY)
         && values.read(Signal::Syncing, now).whole() != Some(1)
         && values.heads.was_near_the_head() != Some(false)
 }
 
 /// A validator client has no duties while it waits for doppelgangers, or lacks a beacon node.
-fn awaits_duties(target: &TargetEntry, poll: &Poll, now: Mono) -> bool {
+fn awaits_duties(target: &Replica, poll: &Poll, now: Mono) -> bool {
     let is_positive = |signal| Some(poll.value(signal)?.as_ref().ok()?.micros()? > 0);
-    target.need_fails
+    target.membership.need_fails
         || is_positive(Signal::BeaconNodes) == Some(false)
         || is_positive(UNVERIFIED_KEYS) == Some(true)
-        || (may_get_duties(target, now) && is_positive(ATTESTATIONS) != Some(true))
+        || (target.may_get_duties(now) && is_positive(ATTESTATIONS) != Some(true))
 }

@@ -7,20 +7,12 @@ use std::{
 };
 
 use super::{
-    Answers, Fleet, Key, PolicyEntry, TargetEntry,
+    Fleet, Key, Replica,
     admission::Selected,
     claims::{Claims, OtherPolicies},
-    slot_of,
     votes::voters,
 };
-use crate::{
-    chain::Voter,
-    health::TargetState,
-    pod::PodView,
-    signal::Mono,
-    snapshot::PolicySnapshot,
-    work::{ResumedAges, optimism::Optimism},
-};
+use crate::{chain::Voter, pod::PodView, signal::Mono, snapshot::PolicySnapshot};
 
 /// A new process may list the policies before the pods, which are not new because of that (milliseconds).
 const PODS_LISTED_WITHIN: u64 = 30_000;
@@ -30,7 +22,7 @@ fn is_same_member(before: &Arc<PodView>, pod: &Arc<PodView>) -> bool {
     Arc::ptr_eq(before, pod)
         || ((&before.uid, &before.ip, &before.ports, before.finished)
             == (&pod.uid, &pod.ip, &pod.ports, pod.finished)
-            && slot_of(before) == slot_of(pod)
+            && before.replica_name() == pod.replica_name()
             && pod.details.setup.ephemeral_volumes.is_empty())
 }
 
@@ -94,7 +86,7 @@ impl Fleet {
         let changed: BTreeSet<_> = selected.iter().map(|of| &of.policy.network).collect();
         let mut voters: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
         for entry in self.policies.values().filter(|entry| changed.contains(&entry.policy.network)) {
-            let own = entry.targets.values().map(|target| target.voter.clone());
+            let own = entry.targets.values().map(|target| target.membership.voter.clone());
             voters.entry(&entry.policy.network).or_default().extend(own);
         }
         for (name, network) in self.networks.iter_mut().filter(|(name, _)| is_whole || changed.contains(name)) {
@@ -106,111 +98,49 @@ impl Fleet {
         let (claims, voters) = (Claims::of(selected), voters(selected));
         for Selected { key, pods: mine, .. } in selected {
             let Some(entry) = self.policies.get_mut(key) else { continue };
-            let uids: BTreeSet<_> = mine.iter().map(|pod| pod.uid.as_str()).collect();
-            entry.keep_pasts(mine, &uids, now);
-            let slots = entry.number_slots(mine);
-            let PolicyEntry { policy, targets, former_releases, .. } = entry;
-            for (_, gone) in targets.iter().filter(|(uid, _)| !uids.contains(uid.as_str())) {
-                former_releases.note(policy, gone, now);
-            }
-            targets.retain(|uid, _| uids.contains(uid.as_str()));
-            // The new process has to show by itself that it works, as that of a new pod does.
-            for pod in mine.iter().filter(|pod| !pod.details.setup.ephemeral_volumes.is_empty()) {
-                let find_restart = |pod: &PodView| policy.node_container(pod)?.restarted_by.clone();
-                if let Some(restart) = find_restart(pod)
-                    && targets.get(&pod.uid).is_some_and(|known| find_restart(&known.pod) != Some(restart))
-                {
-                    targets.remove(&pod.uid);
-                }
-            }
-            former_releases.forget_old(now);
-
-            let namespace = Arc::from(key.namespace.as_str());
-            // Its copies share the rules.
-            let new = LazyCell::new(|| TargetState::new(&entry.policy, now));
-            for (pod, slot) in mine.iter().zip(slots) {
-                let policy = &entry.policy;
+            let (policy, uids) =
+                (&entry.policy, mine.iter().map(|pod| (pod.uid.as_str(), pod)).collect::<BTreeMap<_, _>>());
+            // A container that Mainstay has restarted has to show by itself that it works, as a new pod does.
+            let find_restart = |pod: &PodView| policy.node_container(pod)?.restarted_by.clone();
+            let stays = |target: &Replica| {
+                uids.get(target.uid.as_str()).is_some_and(|pod| {
+                    pod.details.setup.ephemeral_volumes.is_empty()
+                        || find_restart(pod).is_none_or(|by| find_restart(&target.pod) == Some(by))
+                })
+            };
+            // The past of a replica goes from a pod that leaves, or is joined by its successor, to the next.
+            let (staying, new): (Vec<&Arc<PodView>>, Vec<_>) =
+                mine.iter().partition(|pod| entry.targets.get(&pod.uid).is_some_and(|of| stays(of)));
+            let [staying, new] =
+                [staying, new].map(|pods| pods.into_iter().map(|pod| pod.replica_name()).collect::<BTreeSet<_>>());
+            let mut leaving: Vec<_> = entry
+                .targets
+                .values()
+                .filter(|of| new.contains(&*of.name) || !(stays(of) || staying.contains(&*of.name)))
+                .collect();
+            leaving.sort_by_key(|target| target.first_seen);
+            entry
+                .between_pods
+                .extend(leaving.into_iter().map(|of| (of.name.clone(), (of.interrupt(policy, now).past, now))));
+            entry.targets.retain(|_, target| stays(target));
+            let (namespace, blank) =
+                (Arc::from(key.namespace.as_str()), LazyCell::new(|| Replica::new(policy, now)));
+            for pod in mine {
                 let shared = voters.get(&(policy.network.as_str(), pod.uid.as_str()));
                 let votes_for = shared.map_or_else(|| policy.id.uid.as_str().into(), Arc::clone);
                 let target = entry.targets.entry(pod.uid.clone()).or_insert_with(|| {
-                    let mut state = TargetState::clone(&new);
-                    if let Some(past) = entry.between_pods.remove(&*slot_of(pod)) {
-                        state.work.history = past.begin_pod(now, &state.work.history);
+                    let mut target = blank.with_pod(pod, now.since(entry.since) > PODS_LISTED_WITHIN);
+                    if let Some((past, ended_at)) = entry.between_pods.remove(&target.name) {
+                        target.follow(past, policy, ended_at);
                     }
-                    Box::new(TargetEntry {
-                        pod: Arc::clone(pod),
-                        slot,
-                        state,
-                        first_seen: now,
-                        known_since: now,
-                        has_worked_before: false,
-                        had_recent_block: false,
-                        resumed_ages: ResumedAges::default(),
-                        first_head: None,
-                        doubted_until: Mono(0),
-                        answers: Answers::new(now.since(entry.since) > PODS_LISTED_WITHIN),
-                        only_suspected: false,
-                        inherited_refusal: None,
-                        chain_has_risen: false,
-                        need_fails: false,
-                        has_slashing_protection: None,
-                        optimism: Optimism::default(),
-                        unexecuted: None,
-                        former_release: entry.former_releases.note_new(policy, pod, now),
-                        inspection: None,
-                        run: super::replica_records::ContainerRun::default(),
-                        start: super::waits::StartTime::default(),
-                        healthy_at: Mono(0),
-                        disk_full_in: None,
-                        voter: Voter::new(Arc::clone(&votes_for), &pod.uid).in_namespace(Arc::clone(&namespace)),
-                        rivals: OtherPolicies::default(),
-                        remembers: false,
-                        is_shared: false,
-                        due: now,
-                    })
+                    target.membership.voter =
+                        Voter::new(Arc::clone(&votes_for), &pod.uid).in_namespace(Arc::clone(&namespace));
+                    Box::new(target)
                 });
-                target.slot = slot;
-                target.is_shared = self.selecting.get(&pod.uid).is_some_and(|keys| keys.len() > 1);
-                if target.voter.policy != votes_for {
-                    target.voter.policy = votes_for;
-                }
-                target.rivals = claims.rivals(&pod.uid, key, policy);
+                let (of, OtherPolicies { acting, ahead, tied }) =
+                    (&mut target.membership, claims.rivals(&pod.uid, key, policy));
+                (of.voter.policy, of.claimed_by, of.rivals, of.is_contested) = (votes_for, acting, ahead, tied);
             }
         }
-    }
-}
-
-impl PolicyEntry {
-    /// Keeps the past of each replica whose pod goes, or is joined by its successor. `uids`: those of `pods`.
-    fn keep_pasts(&mut self, pods: &[&Arc<PodView>], uids: &BTreeSet<&str>, now: Mono) {
-        let new: BTreeSet<_> =
-            pods.iter().filter(|pod| !self.targets.contains_key(&pod.uid)).map(|pod| slot_of(pod)).collect();
-        let staying: BTreeSet<_> = pods.iter().map(|pod| slot_of(pod)).collect();
-        let pasts = self.targets.iter().filter_map(|(uid, target)| {
-            let replica = slot_of(&target.pod);
-            let is_needed =
-                new.contains(&replica) || (!uids.contains(uid.as_str()) && !staying.contains(&replica));
-            is_needed.then(|| (replica.into_owned(), self.find_past_for_next_pod(target, now)))
-        });
-        let pasts: Vec<_> = pasts.collect();
-        self.between_pods.extend(pasts);
-    }
-
-    /// Returns the number of each pod's slot. Slots keep their last period of health.
-    fn number_slots(&mut self, pods: &[&Arc<PodView>]) -> Vec<usize> {
-        let former = std::mem::take(&mut self.history.health);
-        let former: BTreeMap<_, _> = self
-            .targets
-            .values()
-            .filter_map(|target| Some((slot_of(&target.pod), former[target.slot]?)))
-            .collect();
-        let (mut numbers, health) = (BTreeMap::new(), &mut self.history.health);
-        let numbered = pods.iter().map(|pod| {
-            *numbers.entry(slot_of(pod)).or_insert_with_key(|slot| {
-                health.push(former.get(slot).copied().or_else(|| self.between_pods.get(&**slot)?.work));
-                health.len() - 1
-            })
-        });
-        numbered.collect()
     }
 }

@@ -4,41 +4,38 @@
 //! keeps one; only the leader acts on it.
 
 use std::{
-    borrow::Cow,
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
+use crate::replica::{Past, PolicyAnswers, Replica, roles::UnexecutedBlock};
 use admission::Selected;
-use answers::{Answers, PolicyAnswers};
-use claims::OtherPolicies;
+
 use liveness::Liveness;
 use mainstay_resources::{
     Family,
     policy::{ReplicaRecord, Role},
 };
-use periods::{ReplicaPast, WorkPeriods};
+
 use port_search::PolledSources;
 use seen::seen;
 use signatures::Signatures;
 use sizes::Sizes;
-use upgrade_stops::UnexecutedBlock;
+
 use votes::view;
-use watched::HealthChanges;
 
 use crate::{
-    chain::{Chain, MANY_NODES, NetworkView, Seen, Voter},
-    health::{HealthState, TargetState},
+    chain::{Chain, MANY_NODES, NetworkView, Seen},
+    health::HealthState,
     plan::steps::Right,
     pod::PodView,
     policy::{Key, NetworkPlan, Policy},
-    signal::{Arrival, Mono, Poll, Server, Signal, Unknown},
-    snapshot::Inspection,
-    work::{ExpectedDuties, MissingWork, PAUSE, ResumedAges, optimism},
+    replica::roles::ExpectedDuties,
+    signal::{Mono, Poll, Unknown},
 };
 
 mod admission;
-mod answers;
+
 mod attesting;
 mod chain_facts;
 mod chain_pods;
@@ -46,7 +43,7 @@ mod claims;
 mod disks;
 mod doubt;
 mod duties;
-mod former_releases;
+
 mod grace;
 mod group_rollouts;
 mod halts;
@@ -57,12 +54,12 @@ mod lists;
 mod liveness;
 mod lost_duties;
 mod members;
+mod migrate;
 mod needs;
 mod networks;
 mod observers;
 mod pauses;
 mod peers;
-mod periods;
 mod pod_index;
 mod port_search;
 mod priority;
@@ -71,7 +68,7 @@ mod probes;
 mod quorums;
 mod recorded_polls;
 mod recurrence;
-mod refusals;
+
 mod releases;
 mod removal;
 mod replacements;
@@ -90,7 +87,7 @@ mod skipped_slot_tests;
 mod skipped_upgrades;
 mod snapshot;
 mod standby;
-mod start;
+
 mod stored;
 mod symptoms;
 mod sync;
@@ -128,6 +125,7 @@ pub use signatures::{
     usual_absence::count_chance_misses,
     vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
 };
+pub use stored::State;
 pub use watched::Watched;
 
 /// Longest time between two evaluations of a target (milliseconds): its view of the network changes with others' polls.
@@ -190,93 +188,28 @@ struct PolicyEntry {
     head: Option<u64>,
     answers: PolicyAnswers,
     polled_sources: PolledSources,
-    targets: BTreeMap<String, Box<TargetEntry>>,
+    targets: BTreeMap<String, Box<Replica>>,
     /// Their pods in the order of the cache, and when the state of all was last confirmed.
     pods: Vec<Arc<PodView>>,
     confirmed_at: Mono,
     /// The number of its targets over time.
     sizes: Sizes,
-    history: SlotHistory,
     signatures: Signatures,
     liveness: Liveness,
     expected_duties: ExpectedDuties,
-    /// The validator clients (replicas) that have stopped attesting, until they or their next pods do.
-    idle_clients: BTreeSet<String>,
+
     voting_powers: halts::VotingPowers,
-    /// Of the replicas that have no pod at the moment.
-    between_pods: BTreeMap<String, ReplicaPast>,
+    /// The replicas that have no pod at the moment, each with the end of its last.
+    between_pods: BTreeMap<String, (Past, Mono)>,
     /// Those of its validators, and when they were read.
     proposals: Option<(Proposals, Mono)>,
     /// The replicas that have ever shown a signing key.
     signers: BTreeSet<String>,
-    /// The last two of each replica, the newest last.
-    memory_kills: BTreeMap<String, Vec<Server>>,
+
     /// By the name of their pods.
     records: BTreeMap<String, ReplicaRecord>,
     late_packet: Option<mainstay_resources::policy::LatePacket>,
     templates: rollouts::Templates,
-    former_releases: former_releases::FormerReleases,
-}
-
-/// What is remembered of a policy's slots, across their pods.
-#[derive(Debug, Default)]
-struct SlotHistory {
-    /// The last uninterrupted period of health per slot. Slots are numbered at each sync, because every poll reads this.
-    health: Vec<Option<WorkPeriods>>,
-    /// The changes of health per slot, without those that were always healthy.
-    changes: BTreeMap<String, HealthChanges>,
-}
-
-// The flags are independent of each other.
-#[expect(clippy::struct_excessive_bools)]
-#[derive(Debug)]
-struct TargetEntry {
-    pod: Arc<PodView>,
-    /// The position of its slot in [`SlotHistory::health`].
-    slot: usize,
-    state: TargetState,
-    /// By this process, and by any.
-    first_seen: Mono,
-    known_since: Mono,
-    /// Whether an earlier process has seen it work, and with a recent block at its last answer.
-    has_worked_before: bool,
-    had_recent_block: bool,
-    resumed_ages: ResumedAges,
-    first_head: Option<u64>,
-    /// See [`Fleet::note_peer_question`].
-    doubted_until: Mono,
-    answers: Answers,
-    /// Whether it has only been `Suspect` since it was last healthy, and too briefly for any step.
-    only_suspected: bool,
-    /// The problem with its key that an earlier process has reported.
-    inherited_refusal: Option<String>,
-    /// Whether the chain has risen since the problem began that calls for a step.
-    chain_has_risen: bool,
-    /// Whether a pod that it needs fails in a way that its own head does not show; for a signer without a source, whether its
-    /// validator waits for it.
-    need_fails: bool,
-    /// For Web3Signer, by its last answer.
-    has_slashing_protection: Option<bool>,
-    /// For a beacon node.
-    optimism: optimism::Optimism,
-    unexecuted: Option<UnexecutedBlock>,
-    /// The release of the pod before it, if that worked and had another.
-    former_release: Option<Box<former_releases::Release>>,
-    inspection: Option<Arc<Inspection>>,
-    run: replica_records::ContainerRun,
-    start: waits::StartTime,
-    /// When it was last evaluated as healthy.
-    healthy_at: Mono,
-    disk_full_in: Option<Arrival>,
-    /// Its vote on the network's head and blocks.
-    voter: Voter,
-    /// The other policies that act on it.
-    rivals: OtherPolicies,
-    /// Whether another policy selects it, in any mode.
-    is_shared: bool,
-    remembers: bool,
-    /// When a tick has to evaluate it again.
-    due: Mono,
 }
 
 /// What a change of the fleet state affected.
@@ -338,34 +271,16 @@ impl Fleet {
         let Some(target) = entry.targets.get_mut(&key.uid) else { return };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
         let could_serve = upstreams::may_serve(&entry.policy, target);
-        let continued = target.resumed_ages.continue_in(poll);
+        let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
+        let continued = target.note_poll(&entry.policy, (rank, asked), poll, (&mut entry.answers, &networks), now);
         let poll = continued.as_ref().unwrap_or(poll);
-        target.state.file(poll, rank, asked.stale_after());
         if upstreams::may_serve(&entry.policy, target) != could_serve
-            || upstreams::has_wait_just_ended(&entry.policy, target, &entry.history, asked.stale_after(), now)
+            || upstreams::has_wait_just_ended(&entry.policy, target, asked.stale_after(), now)
         {
             touched.policies.insert(key.policy.clone());
         }
         entry.polled_sources.note(rank, poll);
-        target.state.work.sequencing.note(poll);
-        target.has_slashing_protection = poll.reported.has_slashing_protection.or(target.has_slashing_protection);
-        target.run.note(poll, target.state.health().kind);
-        let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
-        for derived in target.state.work.role.note_poll(poll, &asked.kind, &entry.policy, &networks) {
-            target.state.file(&derived, rank, asked.stale_after());
-        }
-        target.due = now;
-        let values = &mut target.state.latest_values;
-        if values.rank_of(Signal::Reachable) == Some(rank) {
-            let errors_count_for = entry.policy.serves_clients().then(|| asked.stale_after());
-            if matches!(poll.value(Signal::Reachable), Some(Err(Unknown::Invalid(error))) if entry.policy.is_answer_of_a_start(error))
-            {
-                target.answers = Answers::new(true);
-            }
-            values.fault = target.answers.note(poll, &mut entry.answers, errors_count_for);
-        }
-        target.note_end_of_start();
-        target.note_missing_work(&entry.policy, now);
+        target.membership.due = now;
         if entry.voting == Some(rank) {
             if entry.policy.family == Family::EthereumConsensus {
                 let was_lasting = target.optimism.is_lasting();
@@ -382,13 +297,13 @@ impl Fleet {
                 target.first_head.get_or_insert(height);
             }
             let network = self.networks.get_mut(&entry.policy.network);
-            if let Some(network) = network.filter(|_| *target.voter.policy == entry.policy.id.uid) {
+            if let Some(network) = network.filter(|_| *target.membership.voter.policy == entry.policy.id.uid) {
                 // The head of a node that is catching up is not the network's.
                 let head = if entry.only_follows { Err(Unknown::Unsupported) } else { poll.reference_head() };
                 let vote = Seen { head, ..seen };
-                network.chain.own(&target.voter, &vote);
+                network.chain.own(&target.membership.voter, &vote);
                 if entry.policy.serves_clients() {
-                    network.chain.heed_peers(&target.voter, &vote);
+                    network.chain.heed_peers(&target.membership.voter, &vote);
                 }
                 if network.chain.is_due(now) && network.chain.refresh(now) {
                     touched.networks.insert(entry.policy.network.clone());
@@ -440,16 +355,15 @@ impl Fleet {
             self.follow_own_halts(now, &mut touched);
             self.follow_pauses(now);
         }
-        for (key, PolicyEntry { policy, targets, history, head, .. }) in
+        for (key, PolicyEntry { policy, targets, head, .. }) in
             self.policies.iter_mut().skip_while(|(key, _)| Some(*key) <= last)
         {
             let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
             let is_one_of_many = targets.len() >= MANY_NODES;
             let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
-            for target in targets.values_mut().filter(|target| are_all_due || target.due <= now) {
-                let view = view(&self.networks, policy, &target.voter, now);
-                target.evaluate(key, &view, history, now, &mut touched);
-                target.set_due(is_one_of_many, now);
+            for target in targets.values_mut().filter(|target| are_all_due || target.membership.due <= now) {
+                let view = view(&self.networks, policy, &target.membership.voter, now);
+                evaluate(target, (key, is_one_of_many), &view, now, &mut touched);
                 most = most.saturating_sub(1);
             }
             if most == 0 {
@@ -468,93 +382,26 @@ impl Fleet {
         let Some(entry) = self.policies.get_mut(key) else { return };
         let is_one_of_many = entry.targets.len() >= MANY_NODES;
         let Some(target) = entry.targets.get_mut(uid) else { return };
-        let view = view(&self.networks, &entry.policy, &target.voter, now);
-        target.evaluate(key, &view, &mut entry.history, now, touched);
-        target.set_due(is_one_of_many, now);
+        let view = view(&self.networks, &entry.policy, &target.membership.voter, now);
+        evaluate(target, (key, is_one_of_many), &view, now, touched);
     }
 }
 
-impl TargetEntry {
-    /// Call it after each poll and each change of its pod.
-    fn note_missing_work(&mut self, policy: &Policy, now: Mono) {
-        let state = &mut self.state;
-        state.work.sequencing.is_declared = (policy.only_sequencer || self.pod.details.setup.sequencer.is_enabled)
-            && crate::policy::reads_op_node(&policy.sources);
-        state.work.is_starting =
-            self.answers.last.is_none() && state.latest_values.rank_of(Signal::Reachable).is_some();
-        state.missing_work = if self.need_fails && policy.has_signers_without_source() {
-            Some(MissingWork::new(crate::cause::Cause::Hung, needs::remote_signers::UNANSWERED))
-        } else if self.need_fails && !policy.needs.is_empty() {
-            Some(MissingWork::unexplained("a pod that it needs fails"))
-        } else if policy.sources.is_empty() {
-            (!self.pod.ready).then_some(MissingWork::unexplained("its pod is not ready"))
-        } else {
-            state.work.role.find_missing_work(policy, &state.latest_values, self.answers.first, now)
-        };
+fn evaluate(
+    target: &mut Replica,
+    (key, is_one_of_many): (&Key, bool),
+    view: &NetworkView,
+    now: Mono,
+    touched: &mut Touched,
+) {
+    let (before, has_changed) = (target.health.kind, target.evaluate(view, now));
+    // Steps wait for a block of the chain that is later than the problem.
+    let problem_since = target.health.grounds().map(|finding| finding.breach_since).min();
+    let has_risen = problem_since.zip(view.reference).is_some_and(|(since, head)| head.risen_at > since);
+    if (!std::mem::replace(&mut target.membership.chain_has_risen, has_risen) && has_risen) || has_changed {
+        touched.policies.insert(key.clone());
     }
-
-    fn is_calm(&self) -> bool {
-        let health = self.state.health();
-        health.kind == HealthState::Healthy && health.findings.is_empty()
-    }
-
-    /// Call it after an evaluation.
-    fn set_due(&mut self, is_one_of_many: bool, now: Mono) {
-        let every = if is_one_of_many && self.is_calm() { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
-        self.due = now.plus(every).min(self.state.next_deadline().unwrap_or(Mono(u64::MAX)));
-    }
-
-    fn evaluate(
-        &mut self,
-        key: &Key,
-        view: &NetworkView,
-        history: &mut SlotHistory,
-        now: Mono,
-        touched: &mut Touched,
-    ) {
-        let before = self.state.health().kind;
-        if self.state.evaluate(view, now) {
-            touched.policies.insert(key.clone());
-        }
-        let after = self.state.health().kind;
-        let problem_since = self.state.health().grounds().map(|finding| finding.breach_since).min();
-        // Steps wait for that block.
-        let has_risen = problem_since.zip(view.reference).is_some_and(|(since, head)| head.risen_at > since);
-        if has_risen && !self.chain_has_risen {
-            touched.policies.insert(key.clone());
-        }
-        self.chain_has_risen = has_risen;
-        if before != after {
-            touched.turned.push(after);
-            let slot = slot_of(&self.pod);
-            if (before, after) != (HealthState::Unknown, HealthState::Healthy)
-                || history.changes.contains_key(&*slot)
-            {
-                history.changes.entry(slot.into_owned()).or_default().note(after, now);
-            }
-        }
-        if let Some(since) = self.state.sound_since() {
-            self.healthy_at = now;
-            let health = &mut history.health[self.slot];
-            // The period continues with the next pod of the slot if there was no gap in between, and after single timeouts:
-            // otherwise the incident of a node on a lossy network would never end.
-            let continues = |health: &WorkPeriods| health.until >= since || self.only_suspected;
-            *health = Some(match *health {
-                Some(known) if continues(&known) => WorkPeriods { until: now, ..known },
-                known => WorkPeriods { since, until: now, former: known.and_then(WorkPeriods::find_lasting) },
-            });
-        }
-        self.only_suspected = match after {
-            HealthState::Healthy => true,
-            HealthState::Suspect => self.only_suspected && problem_since.is_none(),
-            // A new process has yet to poll it.
-            HealthState::Unknown => self.only_suspected && now.since(self.state.work.history.resumed_at) < PAUSE,
-            HealthState::Unhealthy => false,
-        };
-    }
-}
-
-/// A pod without a controller has no slot and is identified by its name.
-fn slot_of(pod: &PodView) -> Cow<'_, str> {
-    pod.slot().unwrap_or(Cow::Borrowed(&pod.name))
+    touched.turned.extend(Some(target.health.kind).filter(|after| *after != before));
+    let every = if is_one_of_many && target.is_calm() { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
+    target.membership.due = now.plus(every).min(target.find_next_deadline().unwrap_or(Mono(u64::MAX)));
 }

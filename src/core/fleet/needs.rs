@@ -8,15 +8,15 @@ use mainstay_resources::{
     reported::Cause,
 };
 
-use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, seen::sync, slot_of};
+use super::{Fleet, NetworkEntry, PolicyEntry, Replica};
 use crate::{
     health::{Finding, HealthState},
     plan::steps::acted_at,
     pod::PodView,
     policy::{Key, Policy, reads_op_node, two_epochs},
+    replica::roles::optimism,
     signal::{Fault, Mono, Now, Reading, Server, Signal, Unknown, Value, Wall},
     snapshot::{Dependency, SyncFacts},
-    work::optimism,
 };
 
 pub(super) mod remote_signers;
@@ -43,7 +43,7 @@ const SECOND: u64 = 1_000;
 #[derive(Clone, Copy)]
 struct Member<'a> {
     entry: &'a PolicyEntry,
-    target: &'a TargetEntry,
+    target: &'a Replica,
 }
 
 /// A need of one policy for another, as one of the two sees it.
@@ -121,7 +121,7 @@ impl Fleet {
     pub(super) fn describe_failing_need(
         &self,
         entry: &PolicyEntry,
-        target: &TargetEntry,
+        target: &Replica,
         now: Mono,
     ) -> Option<String> {
         let dependency = self
@@ -150,13 +150,14 @@ impl Fleet {
                     partners.find_dependency(target).is_some_and(|of| of.until.is_none())
                 }
             };
-            let differing = entry.targets.iter().filter(|(_, target)| fails(target) != target.need_fails);
+            let differing =
+                entry.targets.iter().filter(|(_, target)| fails(target) != target.membership.need_fails);
             changed.extend(differing.map(|(uid, _)| (key.clone(), uid.clone())));
         }
         for (key, uid) in changed {
             let Some(entry) = self.policies.get_mut(&key) else { continue };
             let Some(target) = entry.targets.get_mut(&uid) else { continue };
-            (target.need_fails, target.due) = (!target.need_fails, now);
+            (target.membership.need_fails, target.membership.due) = (!target.membership.need_fails, now);
             target.note_missing_work(&entry.policy, now);
             // Without a source, no finding changes.
             touched.policies.extend(entry.policy.has_signers_without_source().then_some(key));
@@ -243,7 +244,7 @@ impl Fleet {
 
 impl<'a> Partners<'a> {
     /// The partner that is at fault if this target fails.
-    pub fn find_dependency(&self, target: &'a TargetEntry) -> Option<Dependency> {
+    pub fn find_dependency(&self, target: &'a Replica) -> Option<Dependency> {
         if self.find_rewound_partner(target).is_some() {
             return None;
         }
@@ -261,7 +262,7 @@ impl<'a> Partners<'a> {
                 partners.iter().all(|consensus| self.only_follows(own, *consensus, link.matching))
             } else if link.other.policy.role == Role::Sentry {
                 // A node without peers still answers.
-                target.state.latest_values.fault != Some(Fault::Hung)
+                target.values.fault != Some(Fault::Hung)
             } else {
                 !own.entry.policy.drives(&link.other.policy)
                     || partners.is_empty()
@@ -277,10 +278,10 @@ impl<'a> Partners<'a> {
     }
 
     /// Why this target has to be restarted because of a partner, however well it looks.
-    pub fn find_restart_reason(&self, target: &'a TargetEntry) -> Option<String> {
+    pub fn find_restart_reason(&self, target: &'a Replica) -> Option<String> {
         self.links.iter().find_map(|link| match (link.is_reverse, link.matching) {
             (false, Matching::Serving) => self.find_old_connection(target, link),
-            (true, _) if self.is_awaited_signer(target) => Some(remote_signers::UNANSWERED.into()),
+            (true, _) if self.is_awaited_signer(target) => Some(crate::replica::roles::UNANSWERED.into()),
             (true, _) => self.find_trial(target, link),
             (false, _) => self.find_rewound_partner(target).map(|partner| {
                 format!("{} has come back with fewer blocks, and gets none from it", partner.pod.name)
@@ -289,13 +290,13 @@ impl<'a> Partners<'a> {
     }
 
     /// Whether its restart follows a switch of its upstream, and so uses up none of the preset's limits.
-    pub fn only_reconnects(&self, target: &TargetEntry) -> bool {
+    pub fn only_reconnects(&self, target: &Replica) -> bool {
         let policy = &self.entry.policy;
         let mut upstreams =
             self.links.iter().filter(|link| !link.is_reverse && link.matching == Matching::Serving);
         let is_recent = |step: &&Arc<NodeRemediation>| {
             step.serves(&policy.id)
-                && step.spec.target.slot == slot_of(&target.pod)
+                && step.spec.target.slot == target.name.as_str()
                 && acted_at(step).is_some_and(|at| self.now.server.since(at) < 3_600_000)
         };
         policy.written.has_no_restart_limit()
@@ -316,7 +317,7 @@ impl<'a> Partners<'a> {
             let upstreams = link.other.targets.values().map(|target| Member { entry: link.other, target });
             for failing in upstreams.filter(|of| !of.target.pod.is_serving() && of.is_failing()) {
                 if let Some(head) =
-                    network.chain.view_without_blocks(&failing.target.voter, self.now.mono).reference
+                    network.chain.view_without_blocks(&failing.target.membership.voter, self.now.mono).reference
                 {
                     let latest = rises.entry(name).or_default();
                     *latest = head.risen_at.max(*latest);
@@ -356,7 +357,7 @@ impl<'a> Partners<'a> {
             return dependency(why, None);
         };
         let since = best.healthy_since()?.max(if is_pair { Mono(0) } else { best.target.optimism.ended_at });
-        let breach = own.target.state.health().critical().map(|finding| finding.breach_since).min()?;
+        let breach = own.target.health.critical().map(|finding| finding.breach_since).min()?;
         // A validator client shows its recovery only with its next attestation.
         let until = since.plus(if policy.counts_attestations() { two_epochs(0) } else { RECOVERS_WITHIN });
         let why = format!("{}, which it needs, has only just recovered", best.target.pod.name);
@@ -365,13 +366,13 @@ impl<'a> Partners<'a> {
 
     /// Whether an execution client stands only because its consensus client gives it no blocks.
     fn lacks_only_blocks(&self, execution: Member<'_>, consensus: Member<'_>) -> bool {
-        let (values, now) = (&execution.target.state.latest_values, self.now.mono);
+        let now = self.now.mono;
         let is_about_head = |of: &Finding| matches!(of.signal, Some(Signal::Head | Signal::HeadLag));
-        let offline = consensus.target.state.latest_values.read(Signal::ExecutionOffline, now);
+        let offline = consensus.target.values.read(Signal::ExecutionOffline, now);
         let is_offline = offline.known().is_some_and(|sample| sample.value.micros() == Value::Whole(1).micros());
-        let syncs = sync(values, execution.entry.policy.limits.evidence_max_age, now).0;
-        let is_silent = consensus.target.state.health().critical().any(|of| of.signal == Some(Signal::Reachable));
-        let health = execution.target.state.health();
+        let syncs = execution.target.find_sync(&execution.entry.policy, now).0;
+        let is_silent = consensus.target.health.critical().any(|of| of.signal == Some(Signal::Reachable));
+        let health = &execution.target.health;
         health.kind != HealthState::Unknown
             && health.critical().all(is_about_head)
             && (is_silent || !(is_offline || syncs))
@@ -391,7 +392,7 @@ impl<'a> Partners<'a> {
         if member.starts(self.now.mono) {
             return None;
         }
-        let (policy, slot) = (&member.entry.policy.id, slot_of(&member.target.pod));
+        let (policy, slot) = (&member.entry.policy.id, member.target.name.as_str());
         let failed = self.journal.iter().filter(|entry| {
             entry.serves(policy)
                 && entry.spec.target.slot == slot
@@ -400,13 +401,13 @@ impl<'a> Partners<'a> {
         });
         let ended = failed.filter_map(|entry| Some(entry.status.as_ref()?.timeline.last()?.at.0.as_millisecond()));
         let ended = Server(ended.max()?);
-        let worked = member.entry.history.health[member.target.slot].map(|health| health.until);
+        let worked = member.target.past.work.map(|health| health.until);
         worked.is_none_or(|at| self.now.mono.since(at) > self.now.server.since(ended)).then_some(ended)
     }
 
     /// A Service sends only new connections to another pod. A relayer needs its events and its queries from one node, and
     /// other clients suffer only from a node that fails.
-    fn find_old_connection(&self, target: &TargetEntry, link: &Link<'_>) -> Option<String> {
+    fn find_old_connection(&self, target: &Replica, link: &Link<'_>) -> Option<String> {
         let (started, now) = (target.pod.running_since?, self.now.mono);
         let mut all = link.other.targets.values().map(|target| Member { entry: link.other, target });
         let serving = all
@@ -467,7 +468,7 @@ impl<'a> Partners<'a> {
 }
 
 impl<'a> Link<'a> {
-    fn partners_of(&self, target: &TargetEntry) -> Vec<Member<'a>> {
+    fn partners_of(&self, target: &Replica) -> Vec<Member<'a>> {
         let own = &target.pod;
         let fits = |pod: &PodView| {
             if self.is_reverse { pod.uses(own, self.matching) } else { own.uses(pod, self.matching) }
@@ -496,15 +497,14 @@ pub(super) fn ordinal(pod: &PodView) -> &str {
 
 impl Member<'_> {
     fn failure(&self, now: Mono) -> Option<String> {
-        let health = self.target.state.health();
+        let health = &self.target.health;
         let is_new = now.since(self.target.known_since) < STARTS_WITHIN;
-        let has_worked =
-            self.entry.history.health[self.target.slot].is_some_and(|of| of.until > self.target.known_since);
+        let has_worked = self.target.past.work.is_some_and(|of| of.until > self.target.known_since);
         let mut lasting =
             health.critical().filter(|of| of.firing || !has_worked || now.since(of.breach_since) >= PAUSE);
         if self.target.pod.terminating {
             Some("its pod is being deleted".into())
-        } else if self.target.need_fails && self.entry.policy.has_signers_without_source() {
+        } else if self.target.membership.need_fails && self.entry.policy.has_signers_without_source() {
             Some("it gives no signature".into())
         } else if health.kind == HealthState::Unknown {
             is_new.then(|| "it has not been seen to work yet".into())
@@ -516,17 +516,16 @@ impl Member<'_> {
     /// Whether its start shows progress, or it reports no block yet.
     fn starts(&self, now: Mono) -> bool {
         let (policy, target) = (&self.entry.policy, self.target);
-        target.find_progress(policy, now).is_some()
-            || sync(&target.state.latest_values, policy.limits.evidence_max_age, now).1 == SyncFacts::Nothing
+        target.find_progress(policy, now).is_some() || target.find_sync(&policy, now).1 == SyncFacts::Nothing
     }
 
     fn answers(&self, now: Mono) -> bool {
-        self.target.state.latest_values.read(Signal::Reachable, now).whole() == Some(1)
+        self.target.values.read(Signal::Reachable, now).whole() == Some(1)
     }
 
     /// None if its policy has never had a usable answer: then the source may be wrong.
     fn errors(&self, now: Mono) -> Option<String> {
-        match self.target.state.latest_values.read(Signal::Reachable, now) {
+        match self.target.values.read(Signal::Reachable, now) {
             Reading::Unknown(Unknown::Invalid(why)) if self.entry.answers.ever => {
                 Some(format!("it answers with errors: {why}"))
             }
@@ -535,7 +534,7 @@ impl Member<'_> {
     }
 
     fn is_failing(&self) -> bool {
-        self.target.state.health().grounds().next().is_some() || self.is_optimistic()
+        self.target.health.grounds().next().is_some() || self.is_optimistic()
     }
 
     const fn is_optimistic(&self) -> bool {
@@ -544,6 +543,6 @@ impl Member<'_> {
 
     /// Single timeouts do not interrupt it.
     fn healthy_since(&self) -> Option<Mono> {
-        self.entry.history.health[self.target.slot].map(|health| health.since)
+        self.target.past.work.map(|health| health.since)
     }
 }

@@ -67,8 +67,8 @@ impl Fleet {
             has_disputed_state: stalled_since.is_some()
                 && !is_planned
                 && self.nodes_of(name).any(|node| {
-                    node.state.latest_values.peak(Signal::Head).map(|(height, _)| height) >= head
-                        && node.state.health().firing().any(|finding| finding.signal == Some(Signal::AppHash))
+                    node.values.peak(Signal::Head).map(|(height, _)| height) >= head
+                        && node.health.firing().any(|finding| finding.signal == Some(Signal::AppHash))
                 }),
             lacks_peers: is_unconfirmed && self.most_peers(name, now) == Some(0),
             upgrade: chain.upgrade().map(|of| (of.clone(), is_near(of, head.unwrap_or(0), entry))),

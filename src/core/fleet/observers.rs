@@ -8,7 +8,7 @@ use mainstay_resources::{
     policy::{PortName, Role},
 };
 
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
     chain::Chain,
     health::HealthState,
@@ -88,18 +88,19 @@ impl Fleet {
         for (entry, (port, path)) in
             policies.into_iter().filter_map(|entry| Some((entry, entry.policy.find_chain_api()?)))
         {
-            let follows = |target: &&TargetEntry| {
-                let values = &target.state.latest_values;
+            let follows = |target: &&Replica| {
+                let values = &target.values;
                 // The clock of Solana falls behind for as long as its slots are slow, so only the head shows a recent block.
                 let keeps_rising = || {
                     entry.policy.family == Family::Solana
                         && values.read(Signal::Syncing, now).whole() == Some(0)
-                        && values.last_rise(Signal::Head).is_some_and(|at| now.since(at) <= crate::work::PAUSE)
+                        && values.last_rise(Signal::Head).is_some_and(|at| now.since(at) <= crate::health::PAUSE)
                 };
-                !target.state.health().quarantined() && (chain.had_recent_block(&target.voter) || keeps_rising())
+                !target.health.quarantined()
+                    && (chain.had_recent_block(&target.membership.voter) || keeps_rising())
             };
             for target in entry.targets.values().map(AsRef::as_ref).filter(follows) {
-                let head = target.state.latest_values.read(Signal::Head, now).whole();
+                let head = target.values.read(Signal::Head, now).whole();
                 nodes.extend(head.map(|head| (head, Observer::Own(&target.pod, port, path))));
             }
         }
@@ -109,8 +110,9 @@ impl Fleet {
         let stalled = entry
             .targets
             .values()
-            .filter(|target| target.state.health().critical().any(|finding| finding.signal == Some(Signal::Head)));
-        let others = stalled.filter_map(|target| chain.view_without_blocks(&target.voter, now).reference);
+            .filter(|target| target.health.critical().any(|finding| finding.signal == Some(Signal::Head)));
+        let others =
+            stalled.filter_map(|target| chain.view_without_blocks(&target.membership.voter, now).reference);
         let highest = highest.max(others.map(|head| head.height).max());
         for (name, head) in chain.references() {
             let reference = network.plan.references.iter().find(|reference| reference.name == name);
@@ -152,7 +154,7 @@ impl Fleet {
         for (_, entry) in self.in_namespace(&relayer.namespace) {
             let is_node = entry.policy.network == network && entry.policy.serves_clients();
             let Some((port, path)) = entry.policy.find_chain_api().filter(|_| is_node) else { continue };
-            let healthy = entry.targets.values().filter(|of| of.state.health().kind == HealthState::Healthy);
+            let healthy = entry.targets.values().filter(|of| of.health.kind == HealthState::Healthy);
             nodes.extend(healthy.map(|target| Observer::Own(&target.pod, port, path)));
         }
         nodes.extend(plan.references.iter().map(|reference| Observer::Reference(&reference.url)));
@@ -162,7 +164,7 @@ impl Fleet {
     /// What could not be read of the chains of a relayer.
     pub fn find_unread_chains(&self, relayer: &Key) -> Option<String> {
         let mut targets = self.policies.get(relayer)?.targets.values();
-        targets.find_map(|target| target.state.work.role.find_unread_chains()).map(Into::into)
+        targets.find_map(|target| target.role.find_unread_chains()).map(Into::into)
     }
 
     /// How many pods could be asked about the validators of a policy, these among them.

@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use mainstay_resources::Family;
 
-use super::{Fleet, NetworkEntry, PolicyEntry, TargetEntry, snapshot::had_recent_block};
+use super::{Fleet, NetworkEntry, PolicyEntry, Replica, snapshot::had_recent_block};
 use crate::{
     chain::{Chain, Motion},
+    health::PAUSE,
     policy::Key,
+    replica::WORKS_WITHIN,
     signal::{Fault, Mono, Signal, slow_block},
     snapshot::Blocked,
-    work::{PAUSE, WORKS_WITHIN},
 };
 
 /// A slow machine may need this many times as long for a block as the network did.
@@ -70,7 +71,7 @@ impl Pauses {
 
     /// Whether the references had their last block when the target last answered, and show none since. One that stood before
     /// says nothing of the chain.
-    fn are_all_silent(&self, chain: &Chain, target: &TargetEntry, answered_at: Mono) -> bool {
+    fn are_all_silent(&self, chain: &Chain, target: &Replica, answered_at: Mono) -> bool {
         let chain = chain.shown_to(&target.pod.namespace);
         let span = slow_block(chain.block_time());
         let is_together = match self.references {
@@ -110,11 +111,11 @@ impl Fleet {
     pub(super) fn explain_by_pause(
         &self,
         entry: &PolicyEntry,
-        target: &TargetEntry,
+        target: &Replica,
         chain: &Chain,
         now: Mono,
     ) -> Option<Blocked> {
-        let failed_at = target.state.health().firing().map(|finding| finding.breach_since).min()?;
+        let failed_at = target.health.firing().map(|finding| finding.breach_since).min()?;
         let (pauses, hangs_since) = (self.pauses.get(&Key::of(&entry.policy))?, find_start_of_hang(target));
         let all_silent = hangs_since.filter(|since| pauses.are_all_silent(chain, target, *since));
         // While the chain stands, the guard `NetworkStalled` decides: this very pod may be why it does.
@@ -144,11 +145,11 @@ impl Fleet {
     pub(super) fn find_end_of_block(
         &self,
         entry: &PolicyEntry,
-        target: &TargetEntry,
+        target: &Replica,
         chain: &Chain,
         now: Mono,
     ) -> Option<Mono> {
-        let (policy, values) = (&entry.policy, &target.state.latest_values);
+        let (policy, values) = (&entry.policy, &target.values);
         let since = find_start_of_hang(target).filter(|_| policy.family == Family::CometBFT)?;
         let stands_at = |height| {
             values.heads.find_arrival_at(height).is_some()
@@ -170,6 +171,6 @@ impl Fleet {
 }
 
 /// The last answer of a target whose port accepts connections and no longer answers.
-fn find_start_of_hang(target: &TargetEntry) -> Option<Mono> {
-    target.answers.last.filter(|_| target.state.latest_values.fault == Some(Fault::Hung))
+fn find_start_of_hang(target: &Replica) -> Option<Mono> {
+    target.answers.last.filter(|_| target.values.fault == Some(Fault::Hung))
 }

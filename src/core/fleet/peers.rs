@@ -14,10 +14,8 @@ impl Fleet {
     pub(super) fn find_peers(&self, policy: &Policy) -> Option<Peers> {
         let name = policy.escalation.dial_peers.as_ref()?.from.clone();
         let entry = self.policies.get(&Key { namespace: policy.id.namespace.clone(), name })?;
-        let healthy = entry
-            .targets
-            .values()
-            .filter(|of| of.state.health().kind == HealthState::Healthy && !of.pod.terminating);
+        let healthy =
+            entry.targets.values().filter(|of| of.health.kind == HealthState::Healthy && !of.pod.terminating);
         (entry.policy.serves_clients() && entry.policy.network == policy.network).then(|| Peers {
             policy: Arc::clone(&entry.policy),
             pods: healthy.map(|target| Arc::clone(&target.pod)).collect(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
-use super::{Fleet, PolicyEntry, releases::mono_of, slot_of};
+use super::{Fleet, PolicyEntry};
 use crate::{
     health::HealthState,
     incident::patience,
@@ -86,7 +86,7 @@ impl Fleet {
             && !policy.serves_clients();
         // Pods that only look dead to Mainstay do so together. The commits of other nodes do not depend on its view.
         let is_trial = other.policy.role == policy.role
-            && acted_at(step).is_none_or(|at| mono_of(at, now) >= worked_at)
+            && acted_at(step).is_none_or(|at| now.mono_at(at) >= worked_at)
             && !(policy.reads_commits() && target.missed_blocks > 0);
         let are_partners = policy.need_for(&other.policy).is_some() || other.policy.need_for(policy).is_some();
         is_of_standby || (target.facts.past.is_dead && !is_trial && !are_partners)
@@ -115,9 +115,8 @@ impl Fleet {
                 && other.policy.mode.acts()
                 && other.policy.need_for(&entry.policy).is_none()
         });
-        let breaches = others
-            .flat_map(|other| other.targets.values())
-            .flat_map(|validator| validator.state.health().critical());
+        let breaches =
+            others.flat_map(|other| other.targets.values()).flat_map(|validator| validator.health.critical());
         let until = breaches
             .filter(|finding| !finding.clearing)
             .map(|finding| finding.breach_since)
@@ -142,11 +141,11 @@ impl Fleet {
         })?;
         let entry = self.find_policy_of(step)?;
         let answers = entry.targets.values().any(|target| {
-            slot_of(&target.pod) == step.spec.target.slot
+            target.name.as_str() == step.spec.target.slot
                 && target.pod.has_started_since(step)
-                && target.state.latest_values.read(Signal::Reachable, now.mono).whole() == Some(1)
+                && target.values.read(Signal::Reachable, now.mono).whole() == Some(1)
         });
-        Some(Verified { step, policy: &entry.policy, at: mono_of(at, now), answers })
+        Some(Verified { step, policy: &entry.policy, at: now.mono_at(at), answers })
     }
 }
 

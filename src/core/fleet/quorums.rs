@@ -1,9 +1,7 @@
 //! Who takes part in a quorum: the members of a threshold signer, and the conductors of a rollup. One that is not known to
 //! take part does not count, and one that is not known to have stopped is protected.
 
-use mainstay_resources::policy::Role;
-
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
     health::HealthState,
     policy::WorkMetrics,
@@ -13,20 +11,20 @@ use crate::{
 
 impl Fleet {
     /// A step hits the whole pod, whose member may have another policy.
-    pub(super) fn find_quorum(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Option<QuorumFacts> {
+    pub(super) fn find_quorum(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> Option<QuorumFacts> {
         if let Some((members, others)) = self.count_conductors(entry, target) {
             let threshold = entry.policy.limits.quorum.map_or(members / 2 + 1, |quorum| quorum.threshold.into());
             return (threshold > 1)
                 .then(|| QuorumFacts { threshold: Some(to_count(threshold)), others: to_count(others) });
         }
         // Most pods have no other policy, and a large one is spared the search.
-        if !target.is_shared && !entry.has_member(target) {
+        if self.selecting.get(&target.uid)?.len() < 2 && !target.is_in_quorum(&entry.policy) {
             return None;
         }
         let uid = &target.pod.uid;
         let watchers = self.selecting.get(uid)?.iter().filter_map(|key| self.policies.get(key));
         let of_member = watchers
-            .filter(|entry| entry.has_member(target))
+            .filter(|entry| target.is_in_quorum(&entry.policy))
             .max_by_key(|entry| (entry.policy.counts_work(), entry.policy.limits.quorum.is_some()))?;
         of_member.find_quorum(of_member.targets.get(uid)?, now)
     }
@@ -37,13 +35,7 @@ fn to_count(number: usize) -> u32 {
 }
 
 impl PolicyEntry {
-    pub(in crate::fleet) fn has_member(&self, target: &TargetEntry) -> bool {
-        let policy = &self.policy;
-        policy.has_quorum()
-            || (target.pod.details.setup.is_cosigner && matches!(policy.role, Role::Signer | Role::Validator))
-    }
-
-    fn find_quorum(&self, target: &TargetEntry, now: Mono) -> Option<QuorumFacts> {
+    fn find_quorum(&self, target: &Replica, now: Mono) -> Option<QuorumFacts> {
         let (declared, own) = (self.policy.limits.quorum, self.signatures.find_counted(target));
         let working: Vec<_> = self
             .targets
@@ -52,8 +44,7 @@ impl PolicyEntry {
             .collect();
         let breach_of = |signal| {
             target
-                .state
-                .health()
+                .health
                 .firing()
                 .find(|finding| finding.signal == Some(signal) && !finding.clearing)
                 .map(|finding| finding.breach_since)
@@ -78,7 +69,7 @@ impl PolicyEntry {
         } else {
             let are_all_here = declared.is_some_and(|quorum| usize::from(quorum.members) <= self.targets.len());
             // If it has stopped and was needed, the others stop too.
-            let may_sign = |other: &TargetEntry| {
+            let may_sign = |other: &Replica| {
                 other.pod.uid != target.pod.uid
                     && self.signatures.find_counted(other).is_some_and(|key| key.signs && key.is_fresh(now))
             };
@@ -92,15 +83,15 @@ impl PolicyEntry {
         Some(QuorumFacts { threshold, others: to_count(others) })
     }
 
-    fn takes_part(&self, member: &TargetEntry, now: Mono) -> bool {
+    fn takes_part(&self, member: &Replica, now: Mono) -> bool {
         let counted = self.signatures.find_counted(member);
         !member.pod.terminating
-            && counted.map_or(member.state.health().kind == HealthState::Healthy, |key| {
+            && counted.map_or(member.health.kind == HealthState::Healthy, |key| {
                 key.signs && key.has_answered && key.is_fresh(now) && key.has_signed_since(member.first_seen)
             })
     }
 
-    fn find_report(&self, member: &TargetEntry, now: Mono) -> Option<&QuorumReport> {
+    fn find_report(&self, member: &Replica, now: Mono) -> Option<&QuorumReport> {
         self.signatures.find_counted(member).filter(|key| key.has_answered && key.is_fresh(now))?.quorum.as_deref()
     }
 }

@@ -1,10 +1,7 @@
 //! Restores observations from before this process started, from Prometheus.
 
 use super::{Fleet, TargetKey, Touched, view};
-use crate::{
-    health::TargetState,
-    signal::{Mono, Poll},
-};
+use crate::signal::{Mono, Poll};
 
 /// Points of a history are at least 15 s apart, and a sample must be valid for three of them (milliseconds).
 const APART: u64 = 45_000;
@@ -16,27 +13,20 @@ impl Fleet {
     /// `for` does not start over when this process restarts. Applies only to targets that were added just now.
     pub fn remember(&mut self, key: &TargetKey, source: &str, polls: &[Poll], now: Mono) -> Touched {
         let mut touched = Touched::default();
-        let Some(first) = polls.first() else { return touched };
+
         let Some(entry) = self.policies.get_mut(&key.policy) else { return touched };
         let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else {
             return touched;
         };
         let stale_after = asked.stale_after().max(APART);
         let Some(target) = entry.targets.get_mut(&key.uid) else { return touched };
-        let view = view(&self.networks, &entry.policy, &target.voter, now);
-        if target.remembers || now.since(target.first_seen) > YOUNG {
+        let view = view(&self.networks, &entry.policy, &target.membership.voter, now);
+        if polls.is_empty() || target.membership.remembers || now.since(target.first_seen) > YOUNG {
             return touched;
         }
-        let mut state = TargetState::new(&entry.policy, first.observed_at);
-        for poll in polls {
-            state.file(poll, rank, stale_after);
-            state.evaluate(&view, poll.observed_at);
-        }
-        state.evaluate(&view, now);
-        // Samples of other sources from these few seconds are lost; their next polls replace them.
-        state.work.history = std::mem::take(&mut target.state.work.history);
-        target.state = state;
-        target.remembers = true;
+        target.remember(&entry.policy, polls, (rank, stale_after), &view);
+        target.evaluate(&view, now);
+        target.membership.remembers = true;
         touched.policies.insert(key.policy.clone());
         touched
     }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::NodeRemediation;
 
-use super::{PolicyEntry, TargetEntry, releases::mono_of, results::DAY, slot_of};
+use super::{PolicyEntry, Replica, results::DAY};
 use crate::{
     plan::steps::acted_at,
     signal::{Now, Server},
@@ -14,11 +14,11 @@ use crate::{
 /// `None` if its replica has needed no repair within a day, or since Mainstay last changed its image.
 pub(super) fn find_recurrence(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> Option<Recurrence> {
-    let replica = slot_of(&target.pod);
+    let replica = target.name.as_str();
     let own = journal.iter().filter(|step| step.spec.target.slot == replica && step.serves(&entry.policy.id));
     let taken = own.filter(|step| !step.spec.by_hand()).filter_map(|step| Some((acted_at(step)?, &step.spec)));
     let taken: Vec<_> = taken.collect();
@@ -31,9 +31,8 @@ pub(super) fn find_recurrence(
     };
     let repairs =
         Some(count(&|at| now.server.since(at) < DAY && Some(at) > switched_at)).filter(|all| *all > 0)?;
-    let change =
-        entry.former_releases.describe_last_change(&entry.policy, &target.pod).filter(|(_, changed_at)| {
-            count(&|at| mono_of(at, now) < *changed_at && changed_at.since(mono_of(at, now)) < DAY) == 0
-        });
+    let change = target.describe_last_change(&entry.policy, now.mono).filter(|(_, changed_at)| {
+        count(&|at| now.mono_at(at) < *changed_at && changed_at.since(now.mono_at(at)) < DAY) == 0
+    });
     Some(Recurrence { repairs, change: change.map(|(what, _)| what) })
 }

@@ -4,13 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::{NodeRemediation, Phase};
 
-use super::{
-    Fleet, PolicyEntry, TargetEntry,
-    seen::sync,
-    slot_of,
-    snapshot::{has_head, is_never_healthy},
-    verification::judge,
-};
+use super::{Fleet, PolicyEntry, Replica, snapshot::is_never_healthy, verification::judge};
 use crate::{
     health::HealthState,
     plan::steps::{acted_at, changed_at},
@@ -31,18 +25,13 @@ const PULLED_WITHIN: u64 = 120_000;
 /// A node that has moved within this time (milliseconds) may still catch up.
 const MOVED_WITHIN: u64 = 120_000;
 
-/// The instant of the monotonic clock at a past time of the API server.
-pub(super) fn mono_of(at: Server, now: Now) -> Mono {
-    Mono(now.mono.0.saturating_sub(now.server.since(at)))
-}
-
 /// The newest remediation of a replica among those that `fits`, and when it acted.
 pub(super) fn find_last_taken<'a>(
     journal: &'a [Arc<NodeRemediation>],
-    (entry, target): (&PolicyEntry, &TargetEntry),
+    (entry, target): (&PolicyEntry, &Replica),
     fits: impl Fn(&NodeRemediation) -> bool,
 ) -> Option<(Server, &'a NodeRemediation)> {
-    let slot = slot_of(&target.pod);
+    let slot = target.name.as_str();
     let own = journal.iter().filter(|of| fits(of) && of.spec.target.slot == *slot && of.serves(&entry.policy.id));
     own.filter_map(|of| Some((acted_at(of)?, &**of))).max_by_key(|(at, _)| *at)
 }
@@ -63,9 +52,8 @@ impl Fleet {
         if let Some(failure) = self.find_failure(entry, target, since, now) {
             return Observation::Failed(format!("{}: {failure}", target.pod.name));
         }
-        let (signatures, began) = (&entry.signatures, Some(mono_of(since, now)));
-        let awaits_block =
-            has_head(&entry.policy, target) && target.state.latest_values.last_rise(Signal::Head) <= began;
+        let (signatures, began) = (&entry.signatures, Some(now.mono_at(since)));
+        let awaits_block = target.has_head(&entry.policy) && target.values.last_rise(Signal::Head) <= began;
         let awaits_signature = entry.policy.reads_commits()
             && signatures.key_of(target).is_some()
             && signatures.signed_at(target, self.block_time(&entry.policy), now.mono) <= began;
@@ -81,8 +69,8 @@ impl Fleet {
     }
 
     /// What shows that waiting will not help. A node that has not answered yet may migrate its data.
-    fn find_failure(&self, entry: &PolicyEntry, target: &TargetEntry, since: Server, now: Now) -> Option<String> {
-        let (policy, pod, values) = (&entry.policy, &target.pod, &target.state.latest_values);
+    fn find_failure(&self, entry: &PolicyEntry, target: &Replica, since: Server, now: Now) -> Option<String> {
+        let (policy, pod, values) = (&entry.policy, &target.pod, &target.values);
         let since = since.max(pod.started.unwrap_or(since));
         if is_pull_failure(&pod.waiting_reason) {
             let has_tried = now.server.since(since) >= PULLED_WITHIN;
@@ -93,21 +81,25 @@ impl Fleet {
             let has_tried = last_start >= Some(since.plus(CRASHES_FOR));
             return has_tried.then(|| format!("it crashes again and again: {}", pod.last_exit));
         }
-        let health = target.state.health();
+        let health = &target.health;
         let finding = health.firing().find(|of| !of.clearing && of.signal != Some(Signal::FatalExit))?;
         let chain = &self.networks.get(&policy.network)?.chain;
         let is_recent = |at: Mono| now.mono.since(at) <= MOVED_WITHIN;
         let is_idle =
             entry.signatures.pace(target, self.block_time(policy), now.mono) == Some(Pace::InStepWithoutSigning);
-        let (_, progress) = sync(values, policy.limits.evidence_max_age, now.mono);
+        let (_, progress) = target.find_sync(&policy, now.mono);
         let moves = values.last_rise(Signal::Head).is_some_and(is_recent)
             || target.find_progress(policy, now.mono).is_some()
             || matches!(progress, SyncFacts::MovedAt(at) if is_recent(at));
         let has_had_time = pod.running_since.is_some_and(|at| now.server.since(at.max(since)) > MOVED_WITHIN)
             && target.answers.start(pod, values.fault) == Start::Done;
-        let reference = chain.view_without_blocks(&target.voter, now.mono).reference;
+        let reference = chain.view_without_blocks(&target.membership.voter, now.mono).reference;
         let chain_moves = reference.is_none_or(|head| head.risen_at > finding.breach_since);
-        (has_had_time && chain_moves && !target.need_fails && !target.answers.is_dropped() && (is_idle || !moves))
+        (has_had_time
+            && chain_moves
+            && !target.membership.need_fails
+            && !target.answers.is_dropped()
+            && (is_idle || !moves))
             .then(|| finding.evidence.clone())
     }
 
@@ -115,7 +107,7 @@ impl Fleet {
     pub(super) fn find_bad_release(
         &self,
         entry: &PolicyEntry,
-        target: &TargetEntry,
+        target: &Replica,
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) -> Option<String> {
@@ -128,15 +120,15 @@ impl Fleet {
         if let Some(failure) = entry.explain_returned_key(target, journal) {
             return Some(failure);
         }
-        if target.state.health().kind == HealthState::Healthy {
+        if target.health.kind == HealthState::Healthy {
             return None;
         }
         let switch = find_last_taken(journal, (entry, target), |of| {
             of.spec.target.uid == pod.uid && of.spec.action.image().is_some()
         });
         let (since, change) = if let Some((at, of)) = switch {
-            let has_worked = of.phase() == Phase::Succeeded
-                || target.state.latest_values.last_rise(Signal::Head) > Some(mono_of(at, now));
+            let has_worked =
+                of.phase() == Phase::Succeeded || target.values.last_rise(Signal::Head) > Some(now.mono_at(at));
             of.spec.action.upgrade.as_ref().filter(|action| action.to == *image && !has_worked)?;
             (at, format!("its switch to {image}"))
         } else if let Some(at) = find_unproven_rollout(entry, target, journal, now) {
@@ -146,7 +138,7 @@ impl Fleet {
                 && last.spec.action.rollout.as_ref().is_some_and(|of| of.from == of.to);
             ((!is_known || !pod.waiting_reason.is_empty()).then_some(at)?, rollout())
         } else {
-            let former = target.former_release.as_ref().map(|former| &former.image);
+            let former = target.past.releases.former.as_ref().map(|former| &former.image);
             let former = former.filter(|former| *former != image && is_never_healthy(entry, target, now.mono))?;
             (pod.started?, format!("its image changed from {former} to {image}"))
         };
@@ -158,7 +150,7 @@ impl Fleet {
 /// The rollout that gave this pod's replica its revision, and when.
 fn find_rollout_of<'a>(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     journal: &'a [Arc<NodeRemediation>],
 ) -> Option<(Server, &'a NodeRemediation)> {
     let last = find_last_taken(journal, (entry, target), |of| of.spec.action.rollout.is_some());
@@ -169,7 +161,7 @@ fn find_rollout_of<'a>(
 /// from that, and the pod is healthy most of the time.
 fn crashes_within_each_soak(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> bool {
@@ -190,7 +182,7 @@ fn crashes_within_each_soak(
 /// When a rollout made this pod, if the pod has not worked for `soak` since.
 pub(super) fn find_unproven_rollout(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> Option<Server> {
@@ -201,37 +193,37 @@ pub(super) fn find_unproven_rollout(
         Phase::Succeeded => Some(at),
         phase => changed_at(last).filter(|_| phase.is_final()),
     };
-    let health = entry.history.health[target.slot].zip(began);
-    let has_soaked = health.is_some_and(|(of, began)| of.until.since(of.since.max(mono_of(began, now))) >= soak);
+    let health = target.past.work.zip(began);
+    let has_soaked = health.is_some_and(|(of, began)| of.until.since(of.since.max(now.mono_at(began))) >= soak);
     // This process has not seen the time after the rollout.
     let is_old = last.phase() == Phase::Succeeded
         && changed_at(last)
-            .is_some_and(|ended| mono_of(ended, now).plus(soak) < entry.since.max(target.healthy_at));
+            .is_some_and(|ended| now.mono_at(ended).plus(soak) < entry.since.max(target.healthy_at));
     (!has_soaked && !is_old).then_some(at)
 }
 
 /// For [`crate::snapshot::UpgradeFacts::better_image`]. An image that works in a sibling is not at fault.
 pub(super) fn find_better_image(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> Option<String> {
     let (policy, pod) = (&entry.policy, &*target.pod);
     let image = &policy.node_container(pod)?.image;
-    let former = entry.former_releases.find_good_image(pod, image, now.mono).filter(|_| !pod.terminating)?;
-    let count_new_faults = |target: &TargetEntry| {
+    let former = target.find_good_image(policy, now.mono).filter(|_| !pod.terminating)?.0;
+    let count_new_faults = |target: &Replica| {
         let recurrence = super::recurrence::find_recurrence(entry, target, journal, now);
         recurrence.filter(|recurrence| recurrence.change.is_some()).map_or(0, |recurrence| recurrence.repairs)
     };
     let keeps_returning = || count_new_faults(target) + 1 >= crate::snapshot::RECURRING;
     let is_worse = (pod.waiting_reason == "CrashLoopBackOff" && pod.restarts >= 2 * CRASHES)
-        || (target.state.health().kind == HealthState::Unhealthy
+        || (target.health.kind == HealthState::Unhealthy
             && (super::snapshot::has_last_restart_failed(policy, pod, journal) || keeps_returning()));
     let mut working = entry
         .targets
         .values()
-        .filter(|other| other.state.health().kind == HealthState::Healthy && count_new_faults(other) == 0);
+        .filter(|other| other.health.kind == HealthState::Healthy && count_new_faults(other) == 0);
     let was_switched = || {
         find_last_taken(journal, (entry, target), |step| {
             step.spec.action.image().is_some_and(|action| action.to == *image)

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
+    health::PAUSE,
     pod::{Place, PodView},
     signal::{Mono, Progress, Server, Signal},
-    work::{PAUSE, Proof},
 };
 
 /// A failure of the pod before counts if it ended this shortly before the new pod, which covers a long grace period.
@@ -21,7 +21,7 @@ impl Fleet {
         entries.filter(|entry| entry.policy.escalation.reroute.is_some() && entry.policy.mode.acts()).any(
             |entry| {
                 entry.targets.get(uid).is_some_and(|target| {
-                    follows_a_failure(target) && !has_caught_up(entry, target, now) && any_serves(entry)
+                    follows_a_failure(target) && !has_caught_up(target, now) && any_serves(entry)
                 })
             },
         )
@@ -36,19 +36,22 @@ impl Fleet {
     }
 }
 
-fn follows_a_failure(target: &TargetEntry) -> bool {
-    let history = &target.state.work.history;
-    let since = history.pod_since;
-    let downtimes =
-        history.list_downtimes(since.before(FAILED_WITHIN), |span| span.proof >= Proof::Symptom, since);
+fn follows_a_failure(target: &Replica) -> bool {
+    let since = target.past.pod_since;
+    let downtimes = crate::replica::list_downtimes(
+        target.past.of_all(),
+        crate::replica::Failure::length,
+        since.before(FAILED_WITHIN),
+        since,
+    );
     downtimes.iter().any(|(from, until)| until.since(*from) >= PAUSE)
 }
 
-fn has_caught_up(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
-    let values = &target.state.latest_values;
+fn has_caught_up(target: &Replica, now: Mono) -> bool {
+    let values = &target.values;
     let is_in_step = matches!(values.heads.progress(), Progress::InStep | Progress::Unknown)
         && values.read(Signal::Syncing, now).whole() != Some(1);
-    let health = entry.history.health[target.slot];
+    let health = target.past.work;
     target.has_worked()
         && (is_in_step
             || health.is_some_and(|of| of.until.since(of.since.max(target.known_since)) >= HEALTHY_ENOUGH))
@@ -56,15 +59,15 @@ fn has_caught_up(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
 
 fn any_serves(entry: &PolicyEntry) -> bool {
     entry.targets.values().any(|target| {
-        let (pod, health) = (&target.pod, target.state.health());
+        let (pod, health) = (&target.pod, &target.health);
         let is_in = pod.rotation(Server::default()).place == Place::In;
         is_in && pod.ready && !pod.terminating && health.grounds().next().is_none()
     })
 }
 
 /// Whether it is only behind, and no other pod serves.
-pub(super) fn is_needed_before_it_has_caught_up(entry: &PolicyEntry, target: &TargetEntry) -> bool {
-    let mut signals = target.state.health().grounds().map(|finding| finding.signal);
+pub(super) fn is_needed_before_it_has_caught_up(entry: &PolicyEntry, target: &Replica) -> bool {
+    let mut signals = target.health.grounds().map(|finding| finding.signal);
     signals.all(|signal| matches!(signal, Some(Signal::Head | Signal::HeadLag | Signal::Syncing)))
         && follows_a_failure(target)
         && !any_serves(entry)

@@ -4,67 +4,18 @@
 use jiff::Timestamp;
 use mainstay_resources::{Time, policy::ReplicaRecord};
 
-use super::{Fleet, PolicyEntry, TargetEntry, snapshot::has_head};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
     health::HealthState,
     pod::PodView,
     policy::{Key, Policy},
-    signal::{Mono, Now, Poll, Position, Server, Signal},
+    signal::{Now, Poll, Server},
 };
 
 /// In the status of a policy.
 const MOST: usize = 256;
-/// The first may be a block that the process before had stored.
-const RISES: u8 = 2;
 /// A node without a head works if it is healthy this long after its start (milliseconds).
 const STARTED_AFTER: u64 = 60_000;
-
-/// What the node's container has shown since its last start. Health alone outlasts a restart with another image.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct ContainerRun {
-    started_at: Option<Server>,
-    has_answered: bool,
-    has_first_block: Option<bool>,
-    head: Option<u64>,
-    rises: u8,
-    worked_at: Option<Mono>,
-    /// When a relayer was first seen to have had an event of a chain.
-    pub first_event_at: Option<Mono>,
-}
-
-impl ContainerRun {
-    pub fn note(&mut self, poll: &Poll, health: HealthState) {
-        let head = poll.whole(Signal::Head);
-        self.has_answered = self.has_answered || head.is_some() || poll.whole(Signal::Reachable) == Some(1);
-        self.has_first_block = poll.reported.has_first_block.or(self.has_first_block);
-        if self.head.is_some() && head > self.head {
-            self.rises = self.rises.saturating_add(1);
-            if self.rises >= RISES && health == HealthState::Healthy {
-                self.worked_at = Some(poll.asked_at);
-            }
-        }
-        self.head = self.head.max(head);
-        if poll.reported.positions.iter().any(|(_, position)| matches!(position, Position::Events(1..))) {
-            self.first_event_at.get_or_insert(poll.observed_at);
-        }
-    }
-
-    /// Call it with each new version of the pod.
-    pub fn follow(&mut self, policy: &Policy, pod: &PodView) {
-        let started_at = policy.node_container(pod).and_then(|container| container.running_since);
-        if started_at != self.started_at {
-            *self = Self { started_at, ..Self::default() };
-        }
-    }
-
-    pub const fn has_imported(&self) -> bool {
-        self.rises >= RISES
-    }
-
-    pub const fn has_worked(&self) -> bool {
-        self.worked_at.is_some()
-    }
-}
 
 /// Only these can be resynced, and keep their names.
 fn is_recorded(policy: &Policy, pod: &PodView) -> bool {
@@ -83,8 +34,8 @@ fn merge(own: &mut ReplicaRecord, stored: &ReplicaRecord, now: Server) {
     own.has_first_block = own.has_first_block.or(stored.has_first_block);
 }
 
-fn update(record: &mut ReplicaRecord, policy: &Policy, target: &TargetEntry, now: Now) {
-    let TargetEntry { pod, run, .. } = target;
+fn update(record: &mut ReplicaRecord, policy: &Policy, target: &Replica, now: Now) {
+    let Replica { pod, run, .. } = target;
     let worked_at = run.worked_at.and_then(|at| {
         let at = now.server.0.saturating_sub_unsigned(now.mono.since(at));
         Timestamp::from_second(at / 1_000).ok().map(Time)
@@ -99,7 +50,7 @@ fn update(record: &mut ReplicaRecord, policy: &Policy, target: &TargetEntry, now
     } else {
         run.has_first_block.max(record.has_first_block)
     };
-    let fails = target.state.health().kind == HealthState::Unhealthy || pod.waiting_reason == "CrashLoopBackOff";
+    let fails = target.health.kind == HealthState::Unhealthy || pod.waiting_reason == "CrashLoopBackOff";
     record.failed |= fails && !pod.terminating && pod.revision() == record.revision.as_deref();
 }
 
@@ -113,8 +64,8 @@ impl Fleet {
         }
         for target in targets.values_mut() {
             let has_started = target.run.started_at.is_some_and(|at| now.server.since(at) >= STARTED_AFTER);
-            let is_healthy = target.state.health().kind == HealthState::Healthy;
-            if has_started && is_healthy && target.run.head.is_none() && !has_head(policy, target) {
+            let is_healthy = target.health.kind == HealthState::Healthy;
+            if has_started && is_healthy && target.run.head.is_none() && !target.has_head(policy) {
                 target.run.worked_at = Some(now.mono);
             }
             let (pod, run) = (&target.pod, &target.run);
@@ -164,24 +115,6 @@ impl Fleet {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::signal::Value;
-
-    #[test]
-    fn container_has_worked_only_after_blocks_of_its_own() {
-        let has_worked = |heads: &[u64], health| {
-            let mut run = ContainerRun::default();
-            for head in heads {
-                run.note(
-                    &Poll { values: vec![(Signal::Head, Ok(Value::Whole(*head)))], ..Poll::default() },
-                    health,
-                );
-            }
-            run.has_worked()
-        };
-        assert!(has_worked(&[7, 8, 9], HealthState::Healthy));
-        assert!(!has_worked(&[7, 8, 8, 7, 8], HealthState::Healthy));
-        assert!(!has_worked(&[7, 8, 9], HealthState::Unhealthy));
-    }
 
     #[test]
     fn later_record_counts_unless_it_is_of_the_future() {

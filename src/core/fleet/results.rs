@@ -4,12 +4,13 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_resources::{NodeRemediation, Phase, reported::RemediationReason};
 
-use super::{PolicyEntry, TargetEntry, WorkPeriods, releases::mono_of};
+use super::{PolicyEntry, Replica};
 use crate::{
     health::{Finding, HealthState},
     plan::steps::{acted_at, changed_at},
     pod::Place,
     policy::Policy,
+    replica::WorkPeriods,
     signal::{Mono, Now, Server, Signal},
     snapshot::{Pace, PastFacts, PolicySnapshot, Results, StepResult, TargetSnapshot, Trial, time_to_have_helped},
 };
@@ -63,12 +64,13 @@ impl PolicySnapshot {
             let periods = known.map_or_default(|known| list_work(entry, known, last, now));
             worked_at.push(periods.iter().flatten().map(|(_, until)| *until).max().unwrap_or_default());
             let is_standby = signer.is_some_and(|signer| *signer != target.facts.uid);
-            let restarted_at = last.map(|(at, _)| mono_of(*at, now));
+            let restarted_at = last.map(|(at, _)| now.mono_at(*at));
             target.facts.past = describe_past(&self.policy, target, periods, restarted_at, is_standby);
             // In an overload every pod works for a while, and then is silent for long enough to fire its rule.
             target.facts.past.is_dead &= !is_overloaded;
-            if known.is_some_and(|known| known.has_worked_and_died(entry, now.mono))
-                && target.facts.pace != Some(Pace::Signs)
+            if known.is_some_and(|known| {
+                known.has_worked_and_died(&entry.policy, entry.signatures.find_last_signature(known), now.mono)
+            }) && target.facts.pace != Some(Pace::Signs)
             {
                 (target.facts.past.is_idle, target.facts.past.is_dead) = (true, true);
             }
@@ -85,7 +87,7 @@ impl PolicySnapshot {
         for (replica, own) in &restarts {
             let Some(&(at, step)) = own.last() else { continue };
             let replacement = replicas.get(replica).copied().filter(|target| target.pod.has_started_since(step));
-            let last = LastRestart { step, at: mono_of(at, now), replacement };
+            let last = LastRestart { step, at: now.mono_at(at), replacement };
             results.extend(judge_restarts(&self.policy, own, &last, now.server));
             last_restarts.push(last);
         }
@@ -97,7 +99,8 @@ impl PolicySnapshot {
             .collect();
         for (target, trial) in self.targets.iter_mut().zip(trials) {
             // A member of a quorum that answers may only wait for the one that was tried.
-            let is_member = entry.targets.get(&target.facts.uid).is_some_and(|known| entry.has_member(known));
+            let is_member =
+                entry.targets.get(&target.facts.uid).is_some_and(|known| known.is_in_quorum(&entry.policy));
             let may_wait = is_member && trial == Trial::Unrelated && !target.facts.hung;
             target.facts.past.trial = if may_wait { Trial::Open } else { trial };
         }
@@ -109,13 +112,13 @@ impl PolicySnapshot {
 /// The last two periods in which a replica is known to have worked.
 fn list_work(
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     last_restart: Option<&(Server, &NodeRemediation)>,
     now: Now,
 ) -> [Option<(Mono, Mono)>; 2] {
     // The time before this process counts as work: a restart too many costs less than a validator that stays down.
     let verified_at = last_restart.and_then(|(acted_at, step)| {
-        let (acted_at, ended_at) = (mono_of(*acted_at, now), changed_at(step).map(|at| mono_of(at, now)));
+        let (acted_at, ended_at) = (now.mono_at(*acted_at), changed_at(step).map(|at| now.mono_at(at)));
         match ended_at.filter(|at| step.phase().is_final() && *at < entry.since) {
             Some(at) => (step.phase() == Phase::Succeeded).then_some(at),
             // No process has seen the end of its verification.
@@ -123,19 +126,19 @@ fn list_work(
         }
     });
     let unseen = verified_at.map(|at| (at, entry.since));
-    let Some(WorkPeriods { since, until, former }) = entry.history.health[target.slot] else {
+    let Some(WorkPeriods { since, until, former }) = target.past.work else {
         return [unseen, None];
     };
     let is_first = since >= entry.since && since.since(entry.since) < SEEN_WITHIN;
     let since = verified_at.filter(|_| is_first).unwrap_or(since);
-    let unnoticed = target.state.health().critical().map(|finding| target.state.time_unnoticed(finding)).max();
+    let unnoticed = target.health.critical().map(|finding| target.time_unnoticed(finding)).max();
     let unnoticed = unnoticed.unwrap_or(0);
     // The first attestation after a restart is seen as late as the last one.
     let restarted_at = last_restart
         .filter(|(_, step)| {
             step.phase() == Phase::Succeeded && entry.policy.counts_attestations() && unnoticed > 0
         })
-        .map(|(at, _)| mono_of(*at, now))
+        .map(|(at, _)| now.mono_at(*at))
         .filter(|at| *at < since && former.is_none_or(|(_, until)| until < *at));
     let length = |(since, until): &(Mono, Mono)| until.since(*since);
     let before =

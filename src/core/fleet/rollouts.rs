@@ -6,7 +6,7 @@ use std::{cmp::Reverse, collections::BTreeMap, sync::Arc};
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
 use super::{
-    Fleet, PolicyEntry, TargetEntry,
+    Fleet, PolicyEntry, Replica,
     releases::{find_last_taken, find_unproven_rollout},
 };
 use crate::{
@@ -47,7 +47,7 @@ pub(super) struct Templates {
 #[derive(Clone, Copy)]
 struct Member<'a> {
     entry: &'a PolicyEntry,
-    target: &'a TargetEntry,
+    target: &'a Replica,
     template: &'a Template,
 }
 
@@ -57,7 +57,7 @@ impl Member<'_> {
     }
 
     fn health(&self) -> HealthState {
-        self.target.state.health().kind
+        self.target.health.kind
     }
 }
 
@@ -73,13 +73,13 @@ impl PolicyEntry {
         self.members().any(|member| member.is_outdated())
     }
 
-    pub(super) fn is_outdated(&self, target: &TargetEntry) -> bool {
+    pub(super) fn is_outdated(&self, target: &Replica) -> bool {
         self.members().any(|member| member.target.pod.uid == target.pod.uid && member.is_outdated())
     }
 
     /// A pod whose workload replaces it by itself.
     pub(super) fn find_unguarded_pod(&self) -> Option<String> {
-        let is_unguarded = |target: &&TargetEntry| {
+        let is_unguarded = |target: &&Replica| {
             target.pod.owner.as_ref().is_some_and(|owner| {
                 owner.kind != "StatefulSet"
                     || self.templates.by_owner.get(&owner.uid).is_some_and(|of| !of.is_on_delete)
@@ -198,7 +198,7 @@ impl Fleet {
         });
         let Some((_, last)) = last else {
             // A drain or a person has replaced it.
-            return failure().filter(|_| !member.is_outdated() && target.former_release.is_some());
+            return failure().filter(|_| !member.is_outdated() && target.past.releases.former.is_some());
         };
         if let Some(rollback) = &last.spec.action.rollback {
             return Some(format!("{name} has failed with {}, and has {} back", rollback.from, rollback.to));
@@ -234,7 +234,7 @@ fn explain_wait(entry: &PolicyEntry, journal: &[Arc<NodeRemediation>], now: Now)
         let (_, last) = find_last_taken(journal, (entry, target), is_of_revision)?;
         let worked_for = match (member.health(), last.phase()) {
             (HealthState::Healthy, Phase::Succeeded) => now.server.since(changed_at(last)?),
-            (HealthState::Healthy, _) => now.mono.since(target.state.healthy_since()?),
+            (HealthState::Healthy, _) => now.mono.since(target.healthy_since()?),
             _ => return Some(format!("{} does not work", target.pod.name)),
         };
         let node = entry.policy.node_container(&target.pod);

@@ -3,17 +3,21 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use mainstay_resources::policy::{PortName, Role, StoredKey};
+use mainstay_resources::policy::{PortName, Role};
 
 use self::usual_absence::{Odds, UsualAbsence};
-use super::{Fleet, Observer, PolicyEntry, TargetEntry, Touched, slot_of};
+use super::{Fleet, Observer, PolicyEntry, Replica, Touched};
 use crate::{
     cause::Cause,
     governance::is_shared_miss,
+    health::PAUSE,
     policy::{Key, Policy, SourceKind},
+    replica::Loss,
+    replica::Proof,
+    replica::roles::MissingWork,
+    replica::roles::Signing,
     signal::{Mono, Poll, Signal},
     snapshot::{GroupView, Pace},
-    work::{Loss, MissingWork, PAUSE, Proof, Span, ValidatorWork},
 };
 
 pub(super) mod counted;
@@ -64,7 +68,7 @@ pub struct CommitRequest<'a> {
 #[derive(Debug, Default)]
 pub(super) struct Signatures {
     /// By slot, for those with voting power: a new pod has the misses of its predecessor until it signs.
-    keys: BTreeMap<String, KeyRecord>,
+    pub keys: BTreeMap<String, KeyRecord>,
     newest: Option<NewestCommit>,
     usual_absence: UsualAbsence,
     /// Of its members, only the active signer has duties.
@@ -83,8 +87,10 @@ struct NewestCommit {
     read_at: Mono,
 }
 
-#[derive(Debug, Default)]
-struct KeyRecord {
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub(super) struct KeyRecord {
     address: String,
     /// The chain's time (milliseconds) of the blocks that it has missed alone since its last signature.
     unsigned_for: u64,
@@ -92,10 +98,13 @@ struct KeyRecord {
     missed_blocks: u64,
     odds: Odds,
     /// When chance last ceased to explain a run of its misses.
+    #[serde(skip)]
     blamed_at: Option<Mono>,
     /// What the newest commit or vote shows it to have missed alone.
-    miss: Option<Span>,
+    #[serde(skip)]
+    miss: Option<Loss>,
     /// A time after which it has signed, however long ago.
+    #[serde(skip)]
     last_signed_at: Mono,
     /// How many validators were absent at its last signature. On some chains a tenth always is.
     usually_absent: usize,
@@ -103,14 +112,19 @@ struct KeyRecord {
     is_shared: bool,
     /// Whether it is not known to have stake or duties.
     is_unstaked: bool,
+    #[serde(skip)]
     doubt: Option<MissingWork>,
     counted: Option<Box<counted::CountedKey>>,
     /// While it signs: a time after which it has signed.
+    #[serde(skip)]
     signed_at: Option<Mono>,
+    #[serde(skip)]
     polled_at: Mono,
     /// The last poll at which its node was silent, syncing or behind.
+    #[serde(skip)]
     behind_at: Mono,
     /// The newest commit that had been read by then.
+    #[serde(skip)]
     behind_at_height: u64,
 }
 
@@ -124,8 +138,8 @@ fn spread(block_time: u64) -> u64 {
     2 + 5_000 / block_time.max(1)
 }
 
-fn missed_for(millis: u64, now: Mono) -> Span {
-    Span { from: Mono(now.0.saturating_sub(millis)), ..Span::at(Loss::Signatures, Proof::Proven, now) }
+fn missed_for(millis: u64, now: Mono) -> Loss {
+    Loss { from: Mono(now.0.saturating_sub(millis)), ..Loss::at(Proof::Proven, now) }
 }
 
 impl Policy {
@@ -144,6 +158,22 @@ impl Policy {
 }
 
 impl KeyRecord {
+    pub fn address(&self) -> &str {
+        &self.address
+    }
+
+    /// As an earlier process has stored it: a validator that hangs cannot show its key again. Its misses go on only if the gap
+    /// is short, and the next commit lacks its vote too.
+    pub fn resume(mut self, is_stale: bool, now: Mono) -> Self {
+        if is_stale {
+            (self.missed_blocks, self.unsigned_for, self.odds) = (0, 0, Odds::default());
+        }
+        if let Some(counted) = &mut self.counted {
+            counted.counters.read_at = now;
+        }
+        Self { polled_at: now, ..self }
+    }
+
     /// `since`: the blocks and the milliseconds since the commit that was read before. `usual`: see
     /// [`UsualAbsence::note`]. `hung`: the keys of the policy whose absence their hang explains, so that it is not the network's.
     fn note_votes(&mut self, votes: &Votes, since: (u64, u64), usual: u64, hung: &BTreeSet<String>, now: Mono) {
@@ -182,14 +212,14 @@ impl Signatures {
     }
 
     /// The key of a target, if it is the one that has to sign with it.
-    fn duty_of(&self, target: &TargetEntry) -> Option<&KeyRecord> {
-        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| !key.is_unstaked)?;
+    fn duty_of(&self, target: &Replica) -> Option<&KeyRecord> {
+        let key = self.keys.get(&target.name).filter(|key| !key.is_unstaked)?;
         let has_duty =
             self.group.as_ref().map_or(!key.is_shared, |of| of.signer.as_ref() == Some(&target.pod.uid));
         has_duty.then_some(key)
     }
 
-    pub fn missed_blocks(&self, target: &TargetEntry, block_time: u64, now: Mono) -> u64 {
+    pub fn missed_blocks(&self, target: &Replica, block_time: u64, now: Mono) -> u64 {
         self.fresh(block_time, now).and_then(|_| self.duty_of(target)).map_or(0, |key| key.count_own_misses().0)
     }
 
@@ -249,30 +279,6 @@ impl Signatures {
         self.keys.iter().find(|(other, _)| *other != slot).map(|(_, key)| &key.address)
     }
 
-    pub fn store_key(&self, replica: &str) -> Option<StoredKey> {
-        let key = self.keys.get(replica).filter(|key| !key.address.is_empty())?;
-        let (blocks, millis) = key.count_own_misses();
-        Some(StoredKey {
-            address: key.address.clone(),
-            missed_blocks: blocks.cast_signed(),
-            missed_for: millis.cast_signed(),
-            usually_absent: key.usually_absent.try_into().unwrap_or(0),
-        })
-    }
-
-    /// A validator that hangs cannot show its key again. Its misses go on only if the next commit lacks its vote too.
-    pub fn resume_key(&mut self, replica: &str, stored: Option<&StoredKey>, now: Mono) {
-        let load = |stored: &StoredKey| KeyRecord {
-            address: stored.address.clone(),
-            missed_blocks: stored.missed_blocks.unsigned_abs(),
-            unsigned_for: stored.missed_for.unsigned_abs(),
-            usually_absent: stored.usually_absent.try_into().unwrap_or(0),
-            polled_at: now,
-            ..KeyRecord::default()
-        };
-        self.keys.extend(stored.map(|stored| (replica.to_owned(), load(stored))));
-    }
-
     /// Learns from a poll of its RPC whether a validator follows the chain.
     pub fn note_head(&mut self, slot: &str, poll: &Poll, block_time: u64, now: Mono) {
         let newest = self.height();
@@ -290,16 +296,16 @@ impl Signatures {
     }
 
     /// Also that of a standby.
-    pub fn address_of(&self, target: &TargetEntry) -> Option<&str> {
-        self.keys.get(&*slot_of(&target.pod)).map(|key| key.address.as_str())
+    pub fn address_of(&self, target: &Replica) -> Option<&str> {
+        self.keys.get(&target.name).map(|key| key.address.as_str())
     }
 
-    pub fn key_of(&self, target: &TargetEntry) -> Option<&String> {
+    pub fn key_of(&self, target: &Replica) -> Option<&String> {
         self.duty_of(target).map(|key| &key.address)
     }
 
     /// Whether it may have to sign, and nothing shows whether it does.
-    pub fn is_unchecked(&self, target: &TargetEntry, policy: &Policy, block_time: u64, now: Mono) -> bool {
+    pub fn is_unchecked(&self, target: &Replica, policy: &Policy, block_time: u64, now: Mono) -> bool {
         if let Some(work) = crate::policy::WorkMetrics::find(&policy.sources) {
             return self
                 .find_counted(target)
@@ -309,22 +315,22 @@ impl Signatures {
     }
 
     /// Its `last_signed_age` (milliseconds).
-    pub fn age(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<u64> {
+    pub fn age(&self, target: &Replica, block_time: u64, now: Mono) -> Option<u64> {
         self.fresh(block_time, now).and(self.duty_of(target)).map(|key| key.count_own_misses().1)
     }
 
     /// If its misses were taken for chance until this instant: for how long (milliseconds) it has not signed.
-    pub fn find_belated_age(&self, target: &TargetEntry, now: Mono) -> Option<u64> {
+    pub fn find_belated_age(&self, target: &Replica, now: Mono) -> Option<u64> {
         self.duty_of(target).filter(|key| key.blamed_at == Some(now)).map(|key| key.unsigned_for)
     }
 
     /// While it signs: a time after which it has.
-    pub fn signed_at(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Mono> {
+    pub fn signed_at(&self, target: &Replica, block_time: u64, now: Mono) -> Option<Mono> {
         self.fresh(block_time, now).and(self.duty_of(target))?.signed_at
     }
 
     /// Whether the chain has shown a signature after this time, and either shows its signatures now or did until just now.
-    pub fn has_signed_since(&self, target: &TargetEntry, since: Mono, block_time: u64, now: Mono) -> bool {
+    pub fn has_signed_since(&self, target: &Replica, since: Mono, block_time: u64, now: Mono) -> bool {
         let Some(&KeyRecord { last_signed_at, .. }) = self.duty_of(target) else { return false };
         if self.fresh(block_time, now).is_some() {
             return last_signed_at > since;
@@ -333,19 +339,19 @@ impl Signatures {
     }
 
     /// `None` unless it has to sign, with a key that is known.
-    pub fn find_last_signature(&self, target: &TargetEntry) -> Option<Mono> {
+    pub fn find_last_signature(&self, target: &Replica) -> Option<Mono> {
         self.duty_of(target).map(|key| key.last_signed_at)
     }
 
     /// If it signed for as long as commits were read: a time after which it has.
-    pub fn signed_to_the_last(&self, target: &TargetEntry) -> Option<Mono> {
+    pub fn signed_to_the_last(&self, target: &Replica) -> Option<Mono> {
         let key = self.duty_of(target).filter(|key| key.count_own_misses().0 <= 1)?;
         Some(Mono(key.last_signed_at.0.saturating_sub(READ_LATE_BY)))
     }
 
     /// For a key that several nodes have, as behind Horcrux: its misses do not show which of them is at fault, if any.
-    fn find_idle_shared_key(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<MissingWork> {
-        let key = self.keys.get(&*slot_of(&target.pod)).filter(|key| key.is_shared && self.group.is_none())?;
+    fn find_idle_shared_key(&self, target: &Replica, block_time: u64, now: Mono) -> Option<MissingWork> {
+        let key = self.keys.get(&target.name).filter(|key| key.is_shared && self.group.is_none())?;
         let (blocks, millis) = self.fresh(block_time, now).map(|_| key.count_own_misses())?;
         let what = "the key that it shares with other nodes is in no commit, so its signer may be at fault";
         let since = Some(Mono(now.0.saturating_sub(millis)));
@@ -353,18 +359,15 @@ impl Signatures {
             .then_some(MissingWork { since, ..MissingWork::new(Cause::Stalled, what) })
     }
 
-    pub fn find_work(&self, target: &TargetEntry, block_time: u64, now: Mono) -> ValidatorWork {
+    pub fn find_work(&self, target: &Replica, block_time: u64, now: Mono) -> Signing {
         let Some(&KeyRecord { miss, doubt, .. }) = self
             .fresh(block_time, now)
             .and(self.duty_of(target))
             .filter(|key| key.counted.as_ref().is_none_or(|counted| counted.has_answered))
         else {
-            return ValidatorWork {
-                doubt: self.find_idle_shared_key(target, block_time, now),
-                ..ValidatorWork::default()
-            };
+            return Signing { doubt: self.find_idle_shared_key(target, block_time, now), ..Signing::default() };
         };
-        ValidatorWork { is_seen_on_chain: true, miss, doubt, owes_attestation: false }
+        Signing { is_seen_on_chain: true, miss, doubt, owes_attestation: false }
     }
 
     /// If its node is back, and the chain has made no block since that it could have signed: when to look again. That ends, because
@@ -379,33 +382,28 @@ impl Signatures {
     }
 
     /// For a validator whose only firing rule, beside custom ones, is about its signatures: whether it has had the time to sign again.
-    pub fn pace(&self, target: &TargetEntry, block_time: u64, now: Mono) -> Option<Pace> {
-        let key = self.keys.get(&*slot_of(&target.pod))?;
+    pub fn pace(&self, target: &Replica, block_time: u64, now: Mono) -> Option<Pace> {
+        let key = self.keys.get(&target.name)?;
         // A rule of its owner may watch a sidecar, such as tmkms.
-        let firing = target.state.health().firing();
+        let firing = target.health.firing();
         let mut firing = firing.filter(|finding| !matches!(finding.signal, Some(Signal::Custom(_)))).peekable();
         firing.peek()?;
         if !firing.all(|finding| finding.signal == Some(Signal::LastSignedAge)) {
             return None;
         }
         // One that keeps falling behind would always be catching up.
-        if target
-            .state
-            .work
-            .verdict
-            .of(Loss::Signatures)
-            .is_some_and(|fault| fault.is_unreliable && fault.have_added_up)
-            && target.state.latest_values.heads.was_near_the_head() != Some(false)
+        if target.past.fault(Signal::LastSignedAge).is_some_and(|fault| fault.is_unreliable && fault.have_added_up)
+            && target.values.heads.was_near_the_head() != Some(false)
         {
             return Some(Pace::InStepWithoutSigning);
         }
         // One that stands behind the chain has not come back.
-        let stands = matches!(target.state.latest_values.heads.progress(), crate::signal::Progress::Stands { .. });
+        let stands = matches!(target.values.heads.progress(), crate::signal::Progress::Stands { .. });
         if let Some(until) = self.awaits_blocks(key, block_time, now).filter(|_| !stands) {
             return Some(Pace::CatchesUp(until));
         }
         let is_recent = |at: Mono| now.since(at) <= latency(block_time);
-        let rises = target.state.latest_values.last_rise(Signal::Head).is_some_and(is_recent);
+        let rises = target.values.last_rise(Signal::Head).is_some_and(is_recent);
         let until = key.behind_at.plus(latency(block_time));
         rises.then_some(if now < until { Pace::CatchesUp(until) } else { Pace::InStepWithoutSigning })
     }
@@ -430,7 +428,7 @@ impl Fleet {
         let mut entries = self.selecting.get(uid).into_iter().flatten().filter_map(|key| self.policies.get(key));
         entries.any(|entry| {
             let signed_at =
-                |target: &TargetEntry| entry.signatures.signed_at(target, self.block_time(&entry.policy), now);
+                |target: &Replica| entry.signatures.signed_at(target, self.block_time(&entry.policy), now);
             entry.targets.get(uid).and_then(|target| signed_at(target)).is_some()
         })
     }
@@ -478,10 +476,7 @@ impl Fleet {
     pub fn file_commit(&mut self, key: &Key, votes: &Votes, now: Mono) -> Touched {
         let Some(entry) = self.policies.get(key) else { return Touched::default() };
         let (shared, block_time) = (self.shared_keys(entry), self.block_time(&entry.policy));
-        let hung = entry
-            .targets
-            .values()
-            .filter(|target| target.state.latest_values.fault == Some(crate::signal::Fault::Hung));
+        let hung = entry.targets.values().filter(|target| target.values.fault == Some(crate::signal::Fault::Hung));
         let hung =
             hung.filter_map(|target| entry.signatures.key_of(target)).filter(|key| !votes.voted.contains(key));
         let hung: BTreeSet<_> = hung.cloned().collect();

@@ -48,10 +48,7 @@ impl Fleet {
         let mut found = Vec::new();
         for entry in self.policies.values() {
             let signs = matches!(entry.policy.role, Role::Validator | Role::Signer);
-            let is_member = |pod: &PodView| {
-                !members.is_empty()
-                    && members.contains(&Key { namespace: pod.namespace.clone(), name: pod.name.clone() })
-            };
+            let is_member = |pod: &PodView| !members.is_empty() && members.contains(&pod.key());
             let pods = entry.targets.values().map(|target| &target.pod);
             let signers = pods.filter(|pod| signs || pod.details.shows_keys || is_member(pod));
             found.extend(signers.map(|pod| pod.uid.clone()));

@@ -7,6 +7,7 @@ use super::{
     testing::{network, pod, policy},
     *,
 };
+use crate::signal::Signal;
 use crate::signal::Value;
 
 const BEGAN: u64 = 1_000_000;
@@ -39,7 +40,7 @@ fn follow(family: Family, slot_time: u64, skipped: u64, stalls_at: u64) -> Vec<(
             fleet.file(&TargetKey { policy: key.clone(), uid: uid.into() }, "rpc", &poll, now);
         }
         fleet.tick(now);
-        let kind = fleet.policies[&key].targets["b"].state.health().kind;
+        let kind = fleet.policies[&key].targets["b"].health.kind;
         states.extend((at > 10_000 && kind != HealthState::Healthy).then_some((kind, at / 1_000)));
     }
     states.dedup_by_key(|(kind, _)| *kind);

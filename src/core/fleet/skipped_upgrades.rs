@@ -1,6 +1,6 @@
 //! Nodes that have gone past a declared height with their old release. Only a plan on the chain makes them halt there.
 
-use super::{Fleet, PolicyEntry, TargetEntry};
+use super::{Fleet, PolicyEntry, Replica};
 use crate::{
     policy::upgrade::{Activation, Scheduled, image::is_newer},
     signal::Signal,
@@ -21,8 +21,8 @@ impl Fleet {
             Activation::Height(_) | Activation::Time(_) => None,
         };
         let declared: Vec<_> = plan.scheduled().filter_map(height_of).collect();
-        let explain = |entry: &PolicyEntry, target: &TargetEntry| {
-            let (pod, (head, _)) = (&target.pod, target.state.latest_values.peak(Signal::Head)?);
+        let explain = |entry: &PolicyEntry, target: &Replica| {
+            let (pod, (head, _)) = (&target.pod, target.values.peak(Signal::Head)?);
             let (height, upgrade) =
                 declared.iter().filter(|(height, _)| head > *height).max_by_key(|(height, _)| height)?;
             let current = &entry.policy.node_container(pod)?.image;

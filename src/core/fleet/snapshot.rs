@@ -8,12 +8,10 @@ use std::{
 use mainstay_resources::{Family, NodeRemediation, Phase};
 
 use super::{
-    Fleet, NetworkEntry, PolicyEntry, TargetEntry,
+    Fleet, NetworkEntry, PolicyEntry, Replica,
     attesting::awaits_first_attestation,
     chain_facts::{chain_facts, joined},
     needs::Partners,
-    seen::sync,
-    slot_of,
     validators::has_stopped_answering_and_signing,
 };
 use crate::{
@@ -22,12 +20,11 @@ use crate::{
     plan::steps::{Due, Situation, TriggerFacts, acted_at, standby},
     pod::PodView,
     policy::{Key, Policy},
-    signal::{Fault, Mono, Now, Progress, Server, Signal, Unknown, Wall},
+    signal::{Fault, Mono, Now, Progress, Server, Signal, Wall},
     snapshot::{
         CronJobFacts, GroupFacts, Live, NodeFacts, Pace, PeerView, PodFacts, PodPresent, PolicySnapshot, Stop,
         TargetFacts, TargetSnapshot, Trigger, UpgradeFacts, WorkloadFacts,
     },
-    work::RoleWork,
 };
 
 /// Pod label with the zone. Kubernetes copies it from the node since 1.35; with older versions a pod template may set it.
@@ -75,12 +72,12 @@ impl Fleet {
             entry.targets.values().filter(|target| !target.pod.replica.as_ref().is_some_and(|of| of.is_replaced));
         let pods = || entry.targets.values().map(|target| &*target.pod);
         let current =
-            current.filter(|of| !(of.pod.terminating && entry.policy.is_idle_workload(&slot_of(&of.pod), pods())));
+            current.filter(|of| !(of.pod.terminating && entry.policy.is_idle_workload(&of.name.as_str(), pods())));
         // Sorted first, because snapshots are too large to move around.
         let mut sorted: Vec<_> = current.map(|target| (target.pod.name.as_str(), target)).collect();
         sorted.sort_by_key(|(name, _)| *name);
         // After a partition, the last poll of some pods is still one from within it.
-        let any_cut_off = entry.answers.reconnected_at.is_some_and(|at| now.since(at) < crate::work::PAUSE)
+        let any_cut_off = entry.answers.reconnected_at.is_some_and(|at| now.since(at) < crate::health::PAUSE)
             || sorted.iter().any(|(_, target)| target.answers.may_be_cut_off(&target.pod, false));
         let partners = self.partners(entry, journal, at);
         let rises = partners.list_rises_without_failing_upstream(&self.networks);
@@ -146,54 +143,52 @@ struct SnapshotSource<'a> {
 }
 
 impl<'a> SnapshotSource<'a> {
-    fn describe_target(&self, target: &'a TargetEntry) -> TargetSnapshot {
+    fn describe_target(&self, target: &'a Replica) -> TargetSnapshot {
         let Self { fleet, entry, network, partners, journal, at, .. } = *self;
-        let (now, state) = (at.mono, &target.state);
+        let (now, state) = (at.mono, target);
         let upgrade = fleet.upgrade_facts((entry, target), network, journal, at);
-        let disk_used = state.latest_values.read(Signal::DiskUsedRatio, now);
+        let disk_used = state.values.read(Signal::DiskUsedRatio, now);
         TargetSnapshot {
             facts: self.gather_facts(target, &upgrade),
             pod: Arc::clone(&target.pod),
-            peers: state.latest_values.read(Signal::Peers, now).whole(),
+            peers: state.values.read(Signal::Peers, now).whole(),
             disk_used: disk_used.known().and_then(|used| used.value.micros()?.try_into().ok()),
             is_optimistic: target.optimism.is_lasting(),
             accepts_connections: target.answers.accepts_connections(),
             timed_out_at: target.answers.timed_out_at,
             last_worked_at: state
-                .health()
+                .health
                 .critical()
                 .map(|of| Mono(of.breach_since.0.saturating_sub(state.time_unnoticed(of))))
                 .min(),
             logged: target.logged_cause().cloned(),
             inspection: target.inspection.clone(),
             switch_reason: partners.find_reason_to_switch(target),
-            rewound_partner: partners
-                .find_rewound_partner(target)
-                .map(|partner| slot_of(&partner.pod).into_owned()),
+            rewound_partner: partners.find_rewound_partner(target).map(|partner| partner.name.clone()),
             restart_reason: partners.find_restart_reason(target),
             missed_blocks: entry.signatures.missed_blocks(target, network.plan.block_time, now),
-            is_unreliable: state.work.verdict.is_unreliable(),
-            owes_attestation: matches!(state.work.role, RoleWork::Validator(work) if work.owes_attestation),
-            overtaken_at: state.latest_values.heads.overtaken_at(),
-            lost_time: state.work.verdict.find_proven_loss(),
-            hang_wait: state.work.short_waits.hang,
-            is_stopped_sequencer: target.is_sequencer() && state.work.sequencing.is_stopped(),
+            is_unreliable: state.past.is_unreliable(),
+            owes_attestation: state.role.signing.owes_attestation,
+            overtaken_at: state.values.heads.overtaken_at(),
+            lost_time: state.past.find_proven_loss(),
+            hang_wait: state.waits.of("preset/silent"),
+            is_stopped_sequencer: target.is_sequencer() && state.sequencing.is_stopped(),
             live: cached(&target.pod, at.server),
             chain: chain_facts(fleet, network, entry, target, &upgrade, &self.rises, now),
             upgrade,
             recurrence: self
                 .repaired
-                .contains(&*slot_of(&target.pod))
+                .contains(&*target.name)
                 .then(|| super::recurrence::find_recurrence(entry, target, journal, at))
                 .flatten(),
             joined: joined(&fleet.networks, &entry.policy, target, &self.rises, now),
             node: target.pod.node.clone().unwrap_or_default(),
-            claimed_by: target.rivals.acting.clone(),
+            claimed_by: target.membership.claimed_by.clone(),
             zone: target.pod.labels.get(ZONE).cloned().unwrap_or_default(),
         }
     }
 
-    fn gather_facts(&self, target: &'a TargetEntry, upgrade: &UpgradeFacts) -> TargetFacts {
+    fn gather_facts(&self, target: &'a Replica, upgrade: &UpgradeFacts) -> TargetFacts {
         let Self { fleet, entry, network, partners, journal, any_cut_off, at, .. } = *self;
         let policy = &entry.policy;
         TargetFacts {
@@ -204,47 +199,30 @@ impl<'a> SnapshotSource<'a> {
             only_reconnects: network.plan.budget.is_empty()
                 && policy.mode.acts()
                 && partners.only_reconnects(target),
-            restart_has_failed: target.state.health().kind != HealthState::Healthy
+            restart_has_failed: target.health.kind != HealthState::Healthy
                 && has_last_restart_failed(policy, &target.pod, journal),
             ..target_facts(fleet, entry, target, network, any_cut_off, at.mono, at.server)
         }
     }
 }
 
-/// A stalled node is healthy until its second poll, so health alone does not show that a restart has helped.
-pub(super) fn awaits_first_block(policy: &Policy, target: &TargetEntry) -> bool {
-    let heads = target.first_head.zip(target.state.latest_values.peak(Signal::Head));
-    heads.is_none_or(|(first, (highest, _))| highest <= first)
-        && !target.has_worked_before
-        && has_head(policy, target)
-        && !target.state.latest_values.heads.awaits_irregular_block()
-}
-
 /// At its last answer, whichever process got that.
-pub(super) fn had_recent_block(target: &TargetEntry, chain: &Chain) -> bool {
-    chain.had_recent_block(&target.voter) || (target.had_recent_block && target.first_head.is_none())
-}
-
-/// Relayers, signers and Ethereum's validator clients have no head of their own.
-pub(super) fn has_head(policy: &Policy, target: &TargetEntry) -> bool {
-    let head = target.state.latest_values.latest(Signal::Head);
-    policy.follows_the_chain()
-        && policy.sources.iter().any(|source| source.kind.signals().contains(&Signal::Head))
-        && head.is_none_or(|head| *head.value != Err(Unknown::Unsupported))
+pub(super) fn had_recent_block(target: &Replica, chain: &Chain) -> bool {
+    chain.had_recent_block(&target.membership.voter) || (target.had_recent_block && target.first_head.is_none())
 }
 
 /// Whether this pod has not been seen healthy once, or has not done any work.
-pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+pub(super) fn is_never_healthy(entry: &PolicyEntry, target: &Replica, now: Mono) -> bool {
     !target.has_worked_before
-        && (entry.history.health[target.slot].is_none_or(|health| health.until <= target.known_since)
-            || awaits_first_block(&entry.policy, target)
+        && (target.past.work.is_none_or(|health| health.until <= target.known_since)
+            || target.awaits_first_block(&entry.policy)
             || awaits_first_attestation(entry, target, now)
             || entry.signatures.awaits_first_rise(target))
 }
 
 /// Whether the rises of an unhealthy node's head were no catching up that a restart would discard.
-fn has_no_sync_to_lose(fleet: &Fleet, policy: &Policy, target: &TargetEntry, chain: &Chain, now: Mono) -> bool {
-    let (health, heads) = (target.state.health(), &target.state.latest_values.heads);
+fn has_no_sync_to_lose(fleet: &Fleet, policy: &Policy, target: &Replica, chain: &Chain, now: Mono) -> bool {
+    let (health, heads) = (&target.health, &target.values.heads);
     let fires = |signal| health.firing().any(|finding| finding.signal == Some(signal) && !finding.clearing);
     let was_near = || heads.was_near_the_head() == Some(true) || had_recent_block(target, chain);
     let lags =
@@ -268,7 +246,7 @@ fn has_no_sync_to_lose(fleet: &Fleet, policy: &Policy, target: &TargetEntry, cha
 }
 
 pub(super) fn has_last_restart_failed(policy: &Policy, pod: &PodView, journal: &[Arc<NodeRemediation>]) -> bool {
-    let replica = slot_of(pod);
+    let replica = pod.replica_name();
     let restarts = journal.iter().filter(|step| {
         step.spec.action.restart.is_some() && step.serves(&policy.id) && step.spec.target.slot == replica
     });
@@ -278,16 +256,16 @@ pub(super) fn has_last_restart_failed(policy: &Policy, pod: &PodView, journal: &
 fn target_facts(
     fleet: &Fleet,
     entry: &PolicyEntry,
-    target: &TargetEntry,
+    target: &Replica,
     network: &NetworkEntry,
     any_cut_off: bool,
     now: Mono,
     server: Server,
 ) -> TargetFacts {
     let (policy, chain) = (&entry.policy, &network.chain);
-    let health = entry.history.health[target.slot];
-    let (syncing, sync) = sync(&target.state.latest_values, policy.limits.evidence_max_age, now);
-    let values = &target.state.latest_values;
+    let health = target.past.work;
+    let (syncing, sync) = target.find_sync(&policy, now);
+    let values = &target.values;
     // Agave reports that it is behind, whether or not it catches up.
     let has_stopped = matches!(values.heads.progress(), Progress::Stands { .. })
         && values.heads.was_near_the_head() == Some(true);
@@ -320,7 +298,7 @@ fn target_facts(
         |(height, at): (u64, Mono)| values.heads.find_arrival_at(height).map_or(at, |first| first.min(at));
     let risen_at =
         if syncing { values.peak(Signal::Head).map(reached_at) } else { values.last_rise(Signal::Head) };
-    let mut silences = target.state.health().grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
+    let mut silences = target.health.grounds().filter(|finding| finding.signal == Some(Signal::Reachable));
     let is_silent = silences.next().is_some_and(|finding| target.answers.last <= Some(finding.breach_since));
     let asks_for_keys = policy.escalation.r#move.is_some()
         || policy.escalation.resync.is_some()
@@ -330,11 +308,16 @@ fn target_facts(
         pace,
         pod: target.pod.name.clone(),
         uid: target.pod.uid.clone(),
-        health: target.state.health().clone(),
+        health: target.health.clone(),
         syncing,
         sync,
         head_risen_at: risen_at.unwrap_or(target.known_since),
-        start: fleet.find_start(entry, target, now, server),
+        start: target.find_start(
+            policy,
+            entry.answers,
+            fleet.is_granted(crate::plan::steps::Right::Logs),
+            Now { mono: now, wall: Wall(0), server },
+        ),
         running_for: target.pod.running_since.map(|since| server.since(since)),
         hung: values.fault == Some(Fault::Hung) && is_silent && !target.answers.sends_errors(now),
         down: !target.pod.ready && is_silent,
@@ -354,7 +337,7 @@ fn target_facts(
             .flatten(),
         ephemeral_data: fleet.find_ephemeral_data(policy, &target.pod),
         logged_fault: target.logged_cause().filter(|of| of.forbids_restart()).map(|of| of.evidence.clone()),
-        refusal_to_sign: super::refusals::find_refusal(policy, target),
+        refusal_to_sign: target.find_refusal(policy),
         bad_release: None,
         restart_obstacle: None,
         quorum: fleet.find_quorum(entry, target, now),
@@ -373,9 +356,9 @@ fn target_facts(
         triggers: Vec::new(),
         awaits_verification: false,
         outage: crate::snapshot::OutageFacts::default(),
-        contested: target.rivals.tied,
-        rivals: target.rivals.ahead.clone(),
-        slot: slot_of(&target.pod).into_owned(),
+        contested: target.membership.is_contested,
+        rivals: target.membership.rivals.clone(),
+        slot: target.name.clone(),
     }
 }
 
@@ -407,6 +390,7 @@ fn cached(pod: &PodView, server: Server) -> Live {
 
 #[cfg(test)]
 mod tests {
+    use crate::signal::Unknown;
     use serde_json::json;
 
     use super::*;
@@ -438,7 +422,7 @@ mod tests {
             let values = vec![(Signal::Reachable, Ok(Value::Whole(1))), (Signal::Head, head)];
             let poll = Poll { asked_at: now, observed_at: now, values, ..Poll::default() };
             fleet.file(&TargetKey { policy: key.clone(), uid: "new".into() }, "rpc", &poll, now);
-            let observation = fleet.observe(&key, &slot_of(&pod), "new", true, now);
+            let observation = fleet.observe(&key, &pod.replica_name(), "new", true, now);
             assert_eq!(matches!(observation, Observation::Healthy { .. }), is_verified, "{observation:?}");
         }
     }

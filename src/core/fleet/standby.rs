@@ -2,7 +2,7 @@
 
 use mainstay_resources::Standby;
 
-use super::{Fleet, TargetKey, seen::sync};
+use super::{Fleet, TargetKey};
 use crate::{
     health::HealthState,
     pod::PodView,
@@ -30,7 +30,7 @@ impl Fleet {
                 continue;
             };
             // All members share the misses of their key, and only a member that signs can end them.
-            let health = target.state.health();
+            let health = &target.health;
             let is_only_the_key = health.firing().map(|finding| finding.signal == Some(Signal::MissedRatio)).min();
             match health.kind {
                 HealthState::Unhealthy if is_only_the_key != Some(true) => {
@@ -39,7 +39,7 @@ impl Fleet {
                 HealthState::Unknown => continue,
                 HealthState::Healthy | HealthState::Suspect | HealthState::Unhealthy => {}
             }
-            if sync(&target.state.latest_values, entry.policy.limits.evidence_max_age, now).0 {
+            if target.find_sync(&entry.policy, now).0 {
                 return Err("it is catching up".into());
             }
             let of = TargetKey { policy: key, uid: pod.uid.clone() };
@@ -105,7 +105,7 @@ mod tests {
                 let values = [Signal::Reachable, signal].map(|signal| (signal, Ok(Value::Whole(1)))).to_vec();
                 fleet.file(&target, "rpc", &Poll { asked_at: at, observed_at: at, values, ..Poll::default() }, at);
             }
-            assert_eq!(fleet.policies[&target.policy].targets["a"].state.health().kind, HealthState::Unhealthy);
+            assert_eq!(fleet.policies[&target.policy].targets["a"].health.kind, HealthState::Unhealthy);
             let fitness = fleet.standby(&pod, &Standby::default(), now.plus(45_000));
             assert_eq!(fitness.is_ok(), may_sign, "{fitness:?}");
         }

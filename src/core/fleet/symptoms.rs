@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use mainstay_resources::reported::Cause;
 
-use super::{Fleet, TargetEntry, view};
+use super::{Fleet, Replica, view};
 use crate::{
     cause::Diagnosis,
     chain::NetworkView,
@@ -23,13 +23,6 @@ impl Fleet {
             .is_some_and(|entry| entry.answers.ever || entry.targets.values().any(|target| has_answered(target)))
     }
 
-    /// Notes that a pod of a policy has answered an earlier process, on the ports that the policy has now.
-    pub fn note_earlier_answer(&mut self, policy: &Key) {
-        if let Some(entry) = self.policies.get_mut(policy) {
-            entry.answers.ever = true;
-        }
-    }
-
     /// How many pods report the head of a policy's network in its namespace, up to two: one has nothing to be compared with.
     pub fn count_nodes(&self, policy: &Policy) -> usize {
         let mut pods = self.nodes_beside(policy).map(|target| &target.pod.uid);
@@ -38,12 +31,10 @@ impl Fleet {
 
     /// The highest number of peers that a node of the network reports.
     pub(super) fn most_peers(&self, network: &str, now: Mono) -> Option<u64> {
-        self.nodes_of(network)
-            .filter_map(|target| target.state.latest_values.read(Signal::Peers, now).whole())
-            .max()
+        self.nodes_of(network).filter_map(|target| target.values.read(Signal::Peers, now).whole()).max()
     }
 
-    pub(super) fn nodes_of(&self, network: &str) -> impl Iterator<Item = &TargetEntry> {
+    pub(super) fn nodes_of(&self, network: &str) -> impl Iterator<Item = &Replica> {
         let voting = self
             .policies
             .values()
@@ -52,7 +43,7 @@ impl Fleet {
     }
 
     /// Those in the namespace of a policy.
-    pub(super) fn nodes_beside<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = &'a TargetEntry> {
+    pub(super) fn nodes_beside<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = &'a Replica> {
         let here = self.in_namespace(&policy.id.namespace).map(|(_, entry)| entry);
         let voting =
             here.filter(|of| of.policy.network == policy.network && of.voting.is_some() && !of.only_follows);
@@ -69,7 +60,7 @@ impl Fleet {
             target,
             symptoms: &symptoms(
                 entry,
-                &view(&self.networks, policy, &entry.voter, now.mono),
+                &view(&self.networks, policy, &entry.membership.voter, now.mono),
                 self.has_signed(&key, &entry.pod),
                 now.mono,
             ),
@@ -92,7 +83,7 @@ impl Fleet {
         let doubtful = snapshot.targets.iter().filter_map(|of| {
             let target = entry.targets.get(&of.facts.uid)?;
             let is_doubtful = of.facts.health.kind != HealthState::Healthy || target.pod.terminating;
-            let view = is_doubtful.then(|| view(&self.networks, policy, &target.voter, now))?;
+            let view = is_doubtful.then(|| view(&self.networks, policy, &target.membership.voter, now))?;
             Some((of.facts.uid.clone(), symptoms(target, &view, self.has_signed(&key, &target.pod), now)))
         });
         let is_witnessed = snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some());
@@ -123,17 +114,17 @@ impl Fleet {
 }
 
 /// Sources such as queries do not report `reachable`.
-fn has_answered(target: &TargetEntry) -> bool {
-    let values = &target.state.latest_values;
+fn has_answered(target: &Replica) -> bool {
+    let values = &target.values;
     let has_answered_an_earlier_process = target.answers.last.is_some() && target.answers.first.is_none();
     has_answered_an_earlier_process
         || values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0)
         || values.peak(Signal::Head).is_some()
 }
 
-fn symptoms(target: &TargetEntry, view: &NetworkView, has_signed: bool, now: Mono) -> Symptoms {
-    let values = &target.state.latest_values;
-    let micros = |signal| target.state.read(signal, view, now).known().and_then(|sample| sample.value.micros());
+fn symptoms(target: &Replica, view: &NetworkView, has_signed: bool, now: Mono) -> Symptoms {
+    let values = &target.values;
+    let micros = |signal| target.read(signal, view, now).known().and_then(|sample| sample.value.micros());
     let problem = |signal| match values.read(signal, now) {
         Reading::Unknown(why @ (Unknown::Invalid(_) | Unknown::WrongChain(_) | Unknown::OurSide(_))) => Some(why),
         _ => None,
@@ -155,9 +146,9 @@ fn symptoms(target: &TargetEntry, view: &NetworkView, has_signed: bool, now: Mon
         lag: micros(Signal::HeadLag).map(|lag| u64::try_from(lag / 1_000_000).unwrap_or(0)),
         block_age: micros(Signal::BlockTimeSkew).and_then(|age| u64::try_from(age / 1_000).ok()),
         has_no_peers: micros(Signal::Peers) == Some(0),
-        missing_work: target.state.missing_work,
-        history: target.state.work.history.clone(),
-        verdict: target.state.work.verdict.clone(),
+        missing_work: target.missing_work,
+        past: target.past.clone(),
+        repeated_crashes: target.find_repeated_crashes(now),
         trend: values.heads.trend(),
         disk_is_full: micros(Signal::DiskUsedRatio).is_some_and(|used| used >= 990_000),
         offline_partner: [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]

@@ -7,21 +7,21 @@ use std::{
 
 use super::{
     Fleet, Key, Liveness, MANY_NODES, NetworkEntry, PolicyAnswers, PolicyEntry, Selected, Signatures, Sizes,
-    SlotHistory, TargetEntry, Touched, Wanted, periods::KEPT_WITHOUT_POD, probes,
+    Touched, Wanted, probes,
 };
 use crate::{
     chain::Chain,
     pod::PodView,
     policy::{NetworkPlan, POD_STALE_AFTER, Policy},
-    signal::{
-        Mono, Signal,
-        kubernetes::{self, PodHealth},
-    },
-    work::{ExpectedDuties, RoleWork, optimism::Optimism},
+    replica::roles::ExpectedDuties,
+    signal::Mono,
 };
 
 /// Among [`MANY_NODES`], the state of a healthy pod that has not changed is confirmed this often (milliseconds).
 const CONFIRM_EVERY: u64 = POD_STALE_AFTER / 3;
+
+/// For how long the past of a replica without a pod is kept (milliseconds).
+const KEPT_WITHOUT_POD: u64 = 600_000;
 
 impl Fleet {
     /// Takes over the state of the caches. Returns the probes that should be running, of the policies for which they may have changed.
@@ -48,7 +48,7 @@ impl Fleet {
         self.note_labelled_workloads();
         self.note_proxies(pods);
         self.note_followers();
-        self.forget_changes(now);
+
         changed.into_iter().map(|key| (key.clone(), self.list_probes(&key))).collect()
     }
 
@@ -93,17 +93,11 @@ impl Fleet {
                         let moved = entry.policy.sources != policy.sources || entry.policy.role != policy.role;
                         for target in entry.targets.values_mut() {
                             if moved {
-                                target.state.latest_values.forget_from(1);
-                                target.answers.last = target.answers.first.and(target.answers.last);
-                                // No poll may come that would correct what the former sources have shown.
-                                (target.state.work.role, target.optimism, target.unexecuted) =
-                                    (RoleWork::new(policy), Optimism::default(), None);
-                                (target.state.latest_values.heads, target.state.latest_values.fault) =
-                                    Default::default();
+                                target.forget_sources(policy);
                             }
-                            target.need_fails &= entry.policy.needs == policy.needs && !moved;
-                            target.state.adopt(policy, now);
-                            target.due = now;
+                            target.membership.need_fails &= entry.policy.needs == policy.needs && !moved;
+                            target.adopt(policy, now);
+                            target.membership.due = now;
                         }
                         let ports =
                             |policy: &Policy| policy.sources.iter().map(|of| of.kind.clone()).collect::<Vec<_>>();
@@ -132,19 +126,18 @@ impl Fleet {
                             pods: Vec::new(),
                             confirmed_at: now,
                             sizes: Sizes::default(),
-                            history: SlotHistory::default(),
+
                             signatures: Signatures::default(),
                             liveness: Liveness::default(),
                             expected_duties: ExpectedDuties::default(),
-                            idle_clients: BTreeSet::new(),
+
                             between_pods: BTreeMap::new(),
                             voting_powers: super::halts::VotingPowers::new(),
                             proposals: None,
                             signers: BTreeSet::new(),
-                            memory_kills: BTreeMap::new(),
+
                             records: BTreeMap::new(),
                             templates: super::rollouts::Templates::default(),
-                            former_releases: super::former_releases::FormerReleases::default(),
                         },
                     );
                 }
@@ -161,8 +154,8 @@ impl Fleet {
         now: Mono,
     ) {
         let Some(entry) = self.policies.get_mut(key) else { return };
-        entry.between_pods.retain(|_, past| now.time_since(past.until) < KEPT_WITHOUT_POD);
-        entry.former_releases.forget_old(now);
+        entry.between_pods.retain(|_, (_, ended_at)| now.since(entry.since.max(*ended_at)) < KEPT_WITHOUT_POD);
+
         entry.sizes.note(u32::try_from(mine.len()).unwrap_or(u32::MAX), now);
         let are_all_due =
             is_regrouped || mine.len() < MANY_NODES || now.since(entry.confirmed_at) >= CONFIRM_EVERY;
@@ -182,56 +175,26 @@ impl Fleet {
             {
                 self.urgent_policies.insert(key.clone());
             }
-            if target.pod.images != pod.images {
-                target.unexecuted = None;
-            }
-            target.state.work.history.note_crashes(count_new_crashes(policy, target, pod), now);
-            target.answers.follow(&target.pod, pod);
-            target.run.follow(policy, pod);
+
             if mine.len() < MANY_NODES || !Arc::ptr_eq(&target.pod, pod) {
-                target.due = now;
+                target.membership.due = now;
             }
-            target.pod = Arc::clone(pod);
-            target.state.file(&kubernetes::poll(&health_of(pod), seen_at), 0, POD_STALE_AFTER);
-            target.note_missing_work(policy, now);
+            target.follow_pod(policy, pod, seen_at, now);
             let network = self.networks.get(&policy.network);
             if let Some(why) = network.and_then(|network| probes::why_not_polled(pod, &network.plan)) {
                 // What was polled before the consent was withdrawn must not hide the reason.
                 for (rank, source) in (1..u8::MAX).zip(&policy.sources) {
                     if !source.kind.is_a_query() {
-                        target.state.latest_values.forget(rank);
+                        target.values.forget(rank);
                     }
                 }
                 // After all sources: a query knows such pods, too.
-                target.state.file(&probes::not_polled(policy, why, now), u8::MAX, POD_STALE_AFTER);
+                target.values.file(&probes::not_polled(policy, why, now), u8::MAX, POD_STALE_AFTER);
             } else if pod.host_network {
-                target.state.latest_values.forget(u8::MAX);
+                target.values.forget(u8::MAX);
             }
         }
         entry.pods = mine.iter().copied().cloned().collect();
-        entry.note_memory_kills();
-    }
-}
-
-fn health_of(pod: &PodView) -> PodHealth {
-    PodHealth {
-        ready: pod.ready,
-        restarts: pod.restarts,
-        waiting_reason: pod.waiting_reason.clone(),
-        last_exit: pod.last_exit.clone(),
-        fatal: pod.fatal_exit,
-    }
-}
-
-/// By the kubelet's count, since a poll may miss a crash. The kubelet also ends a container to change its image.
-fn count_new_crashes(policy: &Policy, target: &TargetEntry, pod: &Arc<PodView>) -> u64 {
-    let is_first_look = target.state.latest_values.latest(Signal::Ready).is_none();
-    if is_first_look && pod.waiting_reason == "CrashLoopBackOff" {
-        policy.count_exits(pod)
-    } else if Arc::ptr_eq(&target.pod, pod) || pod.terminating || target.pod.images != pod.images {
-        0
-    } else {
-        policy.count_exits(pod).saturating_sub(policy.count_exits(&target.pod))
     }
 }
 

@@ -2,38 +2,16 @@
 
 use mainstay_resources::policy::Role;
 
-use super::{Fleet, PolicyEntry, TargetEntry, slot_of, view};
+use super::{Fleet, PolicyEntry, Replica, view};
 use crate::{
     chain::Comparison,
     health::HealthState,
     plan::steps::{HealthyNode, PodDetails, TriggerFacts},
-    pod::{ContainerView, PodView},
+    pod::PodView,
     policy::{Key, Policy},
     signal::{Mono, Now, Signal},
     snapshot::{PolicySnapshot, RepairFacts},
 };
-
-impl PolicyEntry {
-    /// Only for policies with a step that needs it.
-    pub(super) fn note_memory_kills(&mut self) {
-        let Self { policy, targets, memory_kills: replicas, .. } = self;
-        if policy.escalation.memory.is_none() {
-            return replicas.clear();
-        }
-        // A replica has no pod for a moment when that is replaced.
-        if replicas.len() > 2 * targets.len() + 16 {
-            replicas.retain(|slot, _| targets.values().any(|target| slot_of(&target.pod) == *slot));
-        }
-        for TargetEntry { pod, .. } in targets.values().map(AsRef::as_ref) {
-            if let Some(kill) = policy.resized_container(pod).and_then(ContainerView::memory_kill) {
-                let kills = replicas.entry(slot_of(pod).into_owned()).or_default();
-                if kills.last() < Some(&kill) {
-                    *kills = kills.last().copied().into_iter().chain([kill]).collect();
-                }
-            }
-        }
-    }
-}
 
 impl Fleet {
     pub(super) fn gather_trigger_facts<'a>(
@@ -66,14 +44,11 @@ impl Fleet {
                     RepairFacts::default()
                 },
                 signing_doubt: may_remove_data.then(|| self.find_signing_doubt(policy, &target.pod)).flatten(),
-                is_standby: self
-                    .group_members
-                    .contains(&Key { namespace: target.pod.namespace.clone(), name: target.pod.name.clone() })
-                    .then(|| self.is_standby(target)),
+                is_standby: self.group_members.contains(&target.pod.key()).then(|| self.is_standby(target)),
                 ..PodDetails::default()
             };
             if resyncs && (pod.diagnosis.is_some() || !described.facts.health.findings.is_empty()) {
-                let view = view(&self.networks, policy, &target.voter, now.mono);
+                let view = view(&self.networks, policy, &target.membership.voter, now.mono);
                 pod.is_outvoted = [view.block, view.state].iter().flatten().any(Comparison::differs);
                 pod.lag = self.find_lag_in_namespace(policy, target, now.mono);
             }
@@ -93,7 +68,7 @@ impl Fleet {
             facts.pods.insert(&target.pod.uid, pod);
         }
         if resyncs {
-            let describe = |(policy, node): (&'a Policy, &'a TargetEntry)| HealthyNode {
+            let describe = |(policy, node): (&'a Policy, &'a Replica)| HealthyNode {
                 policy,
                 pod: &node.pod,
                 has_worked: node.run.has_worked(),
@@ -103,16 +78,16 @@ impl Fleet {
         facts
     }
 
-    fn find_repair_facts(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> RepairFacts {
+    fn find_repair_facts(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> RepairFacts {
         let policy = &entry.policy;
-        let view = view(&self.networks, policy, &target.voter, now);
-        let micros = |signal| target.state.read(signal, &view, now).known().and_then(|of| of.value.micros());
+        let view = view(&self.networks, policy, &target.membership.voter, now);
+        let micros = |signal| target.read(signal, &view, now).known().and_then(|of| of.value.micros());
         let whole = |signal, unit: i128| u64::try_from(micros(signal)? / unit).ok();
 
         RepairFacts {
             disk_used: micros(Signal::DiskUsedRatio).and_then(|used| used.try_into().ok()),
             disk_full_in: target.disk_full_in,
-            memory_kills: entry.memory_kills.get(&*slot_of(&target.pod)).cloned().unwrap_or_default(),
+            memory_kills: target.past.memory_kills.clone(),
             behind_by: whole(Signal::HeadLag, 1_000_000).map(|lag| lag.saturating_mul(self.block_time(policy))),
             has_two_camps: self.networks.get(&policy.network).is_some_and(|of| of.chain.has_two_camps()),
             catches_up_in: whole(Signal::SyncRemaining, 1_000),
@@ -120,12 +95,12 @@ impl Fleet {
     }
 
     /// How far a target is behind the references and the healthy nodes of its own namespace (milliseconds).
-    fn find_lag_in_namespace(&self, policy: &Policy, target: &TargetEntry, now: Mono) -> Option<u64> {
-        let head = |target: &TargetEntry| target.state.latest_values.read(Signal::Head, now).whole();
+    fn find_lag_in_namespace(&self, policy: &Policy, target: &Replica, now: Mono) -> Option<u64> {
+        let head = |target: &Replica| target.values.read(Signal::Head, now).whole();
         let references = self.chain_of(policy)?.references().filter_map(|(_, head)| head.ok());
         let highest = self.healthy_entries(policy).filter_map(|(_, node)| head(node)).chain(references).max()?;
 
-        let own = head(target).or_else(|| Some(target.state.latest_values.peak(Signal::Head)?.0))?;
+        let own = head(target).or_else(|| Some(target.values.peak(Signal::Head)?.0))?;
         Some(highest.saturating_sub(own).saturating_mul(self.block_time(policy)))
     }
 
@@ -134,14 +109,13 @@ impl Fleet {
         self.healthy_entries(policy).map(|(policy, node)| (policy, &*node.pod))
     }
 
-    fn healthy_entries<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = (&'a Policy, &'a TargetEntry)> {
+    fn healthy_entries<'a>(&'a self, policy: &'a Policy) -> impl Iterator<Item = (&'a Policy, &'a Replica)> {
         let nodes = self.in_namespace(&policy.id.namespace).map(|(_, entry)| entry);
         let nodes = nodes.filter(|entry| entry.policy.network == policy.network && entry.voting.is_some());
         // Those that serve clients come first.
         let (serving, others): (Vec<_>, Vec<_>) = nodes.partition(|entry| entry.policy.role != Role::Validator);
         serving.into_iter().chain(others).flat_map(|entry| {
-            let is_healthy =
-                |of: &&TargetEntry| of.state.health().kind == HealthState::Healthy && !of.pod.terminating;
+            let is_healthy = |of: &&Replica| of.health.kind == HealthState::Healthy && !of.pod.terminating;
             entry.targets.values().map(AsRef::as_ref).filter(is_healthy).map(|node| (&*entry.policy, node))
         })
     }

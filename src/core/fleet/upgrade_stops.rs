@@ -3,7 +3,7 @@
 
 use mainstay_resources::Family;
 
-use super::{NetworkEntry, TargetEntry};
+use super::{NetworkEntry, Replica};
 use crate::{
     cause::NeededUpgrade,
     chain::NamespaceChain,
@@ -12,51 +12,20 @@ use crate::{
         Policy,
         upgrade::{Activation, Scheduled},
     },
-    signal::{Fault, LastKnown, Mono, Now, Poll, Signal, Wall},
+    replica::roles::HALTED_FOR,
+    signal::{Fault, LastKnown, Mono, Now, Signal, Wall},
     snapshot::{Start, UpgradeStop},
 };
 
-/// A block that is stored and not executed for this long (milliseconds) has failed. The application does not answer while it
-/// executes one, and writes the file before it fails (tried with Cosmos SDK 0.54.0 and `CometBFT` 0.39.0).
-const HALTED_FOR: u64 = 10_000;
 /// A node whose last block is this close to an activation (milliseconds) has stopped there.
 const CLOSE: u64 = 60_000;
 /// Without a halt, a node has stopped after this long (milliseconds), and five block times.
 const STANDS_FOR: u64 = 30_000;
 
-/// A `CometBFT` node whose application is one block behind its store.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct UnexecutedBlock {
-    height: u64,
-    since: Mono,
-    until: Mono,
-}
-
-impl UnexecutedBlock {
-    /// Without an answer, what was known stays until it is stale.
-    pub fn after(before: Option<Self>, poll: &Poll) -> Option<Self> {
-        let Some((height, state)) = poll.whole(Signal::Head).zip(poll.reported.state) else { return before };
-        let (until, since) = (poll.observed_at, before.filter(|of| of.height == height).map(|of| of.since));
-        (state.height.checked_add(1) == Some(height)).then(|| Self {
-            height,
-            since: since.unwrap_or(until),
-            until,
-        })
-    }
-
-    pub fn lasted(&self) -> u64 {
-        self.until.since(self.since)
-    }
-
-    pub fn is_halt(&self) -> bool {
-        self.lasted() >= HALTED_FOR
-    }
-}
-
 /// One node, and what is known of its chain.
 pub(super) struct StopSearch<'a> {
     pub policy: &'a Policy,
-    pub target: &'a TargetEntry,
+    pub target: &'a Replica,
     pub network: &'a NetworkEntry,
     pub now: Now,
 }
@@ -68,10 +37,11 @@ impl StopSearch<'_> {
 
     pub fn find(&self) -> Option<UpgradeStop> {
         let (Self { policy, target, network: NetworkEntry { plan, .. }, .. }, chain) = (self, self.chain());
-        if target.state.health().kind == HealthState::Healthy && !self.is_halted() {
+        if target.health.kind == HealthState::Healthy && !self.is_halted() {
             return None;
         }
-        let reported = [chain.upgrade_reported_by(&target.voter), chain.upgrade(), chain.passed_upgrade()];
+        let reported =
+            [chain.upgrade_reported_by(&target.membership.voter), chain.upgrade(), chain.passed_upgrade()];
         let known = reported.into_iter().flatten().map(Scheduled::from).chain(plan.scheduled());
         let known = known.chain(chain.passed_fork().map(|fork| plan.fork_at(fork)));
         let stops = known.filter_map(|of| if of.halts { self.find_halt(&of) } else { self.find_missed_fork(&of) });
@@ -98,23 +68,26 @@ impl StopSearch<'_> {
     }
 
     pub fn last_block(&self) -> Option<(u64, LastKnown)> {
-        let known = self.target.state.latest_values.last_known(Signal::Head).max_by_key(|known| known.until)?;
+        let known = self.target.values.last_known(Signal::Head).max_by_key(|known| known.until)?;
         Some((u64::try_from(known.micros / 1_000_000).ok()?, known))
     }
 
     fn answers(&self) -> bool {
-        self.target.state.latest_values.read(Signal::Head, self.now.mono).whole().is_some()
+        self.target.values.read(Signal::Head, self.now.mono).whole().is_some()
     }
 
     /// It may migrate its data for the new release.
     fn is_starting(&self) -> bool {
         let Self { target, .. } = self;
         target.pod.waiting_reason != "CrashLoopBackOff"
-            && target.answers.start(&target.pod, target.state.latest_values.fault) != Start::Done
+            && target.answers.start(&target.pod, target.values.fault) != Start::Done
     }
 
     fn chain_head(&self) -> Option<u64> {
-        self.chain().view_without_blocks(&self.target.voter, self.now.mono).reference.map(|head| head.height)
+        self.chain()
+            .view_without_blocks(&self.target.membership.voter, self.now.mono)
+            .reference
+            .map(|head| head.height)
     }
 
     fn close_blocks(&self) -> u64 {
@@ -133,7 +106,7 @@ impl StopSearch<'_> {
         }
         let (head, _) = self.last_block()?;
         let is_there = if self.answers() {
-            let state = self.target.state.latest_values.read(Signal::AppHash, self.now.mono);
+            let state = self.target.values.read(Signal::AppHash, self.now.mono);
             head == height && (self.target.unexecuted.is_some() || state.known().is_none())
         } else {
             let is_close = head <= height && height - head <= self.close_blocks();
@@ -145,14 +118,14 @@ impl StopSearch<'_> {
 
     /// A hung node has not halted yet. A restart gets it there, which helps only if it is then switched.
     fn may_reach_its_halt(&self, upgrade: &Scheduled) -> bool {
-        self.target.state.latest_values.fault == Some(Fault::Hung)
+        self.target.values.fault == Some(Fault::Hung)
             && self.policy.escalation.upgrade.is_some()
             && self.network.plan.images_of(&upgrade.name).next().is_some()
     }
 
     /// For an upgrade whose release may run ahead, so that a switch cannot come too early.
     fn find_missed_fork(&self, upgrade: &Scheduled) -> Option<UpgradeStop> {
-        let ((head, known), values) = (self.last_block()?, &self.target.state.latest_values);
+        let ((head, known), values) = (self.last_block()?, &self.target.values);
         let stands_for = STANDS_FOR.max(5 * self.chain().block_time());
         if self.now.mono.since(known.since) < stands_for || self.is_starting() {
             return None;
@@ -198,8 +171,8 @@ impl StopSearch<'_> {
 }
 
 /// The last fork that its client has had ahead; time 0 for none, and `None` if it does not report forks.
-pub(super) fn last_fork(policy: &Policy, target: &TargetEntry) -> Option<Wall> {
+pub(super) fn last_fork(policy: &Policy, target: &Replica) -> Option<Wall> {
     let is_ethereum = matches!(policy.family, Family::EthereumExecution | Family::EthereumConsensus);
-    let (seconds, _) = target.state.latest_values.peak(Signal::ScheduledFork).filter(|_| is_ethereum)?;
+    let (seconds, _) = target.values.peak(Signal::ScheduledFork).filter(|_| is_ethereum)?;
     Some(Wall(i64::try_from(seconds.saturating_mul(1000)).unwrap_or(i64::MAX)))
 }

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, sync::Arc};
 use mainstay_resources::{NodeRemediation, Phase, policy::Role};
 
 use super::{
-    Fleet, NetworkEntry, PolicyEntry, TargetEntry,
+    Fleet, NetworkEntry, PolicyEntry, Replica,
     snapshot::is_never_healthy,
     upgrade_stops::{StopSearch, last_fork},
 };
@@ -37,20 +37,20 @@ impl Fleet {
         self.standbys = standbys;
     }
 
-    pub(super) fn is_standby(&self, target: &TargetEntry) -> bool {
+    pub(super) fn is_standby(&self, target: &Replica) -> bool {
         let (namespace, name) = (&target.pod.namespace, &target.pod.name);
         self.standbys.iter().any(|pod| (&pod.namespace, &pod.name) == (namespace, name))
     }
 
     pub(super) fn upgrade_facts(
         &self,
-        (entry, target): (&PolicyEntry, &TargetEntry),
+        (entry, target): (&PolicyEntry, &Replica),
         network: &NetworkEntry,
         journal: &[Arc<NodeRemediation>],
         now: Now,
     ) -> UpgradeFacts {
         let search = StopSearch { policy: &entry.policy, target, network, now };
-        let silence = target.state.health().findings.iter().find(|of| of.signal == Some(Signal::Reachable));
+        let silence = target.health.findings.iter().find(|of| of.signal == Some(Signal::Reachable));
         UpgradeFacts {
             last_height: search.last_block().map(|(height, _)| height),
             silent_for: silence.filter(|of| !of.clearing).map_or(0, |of| now.mono.since(of.breach_since)),
@@ -58,7 +58,7 @@ impl Fleet {
             is_halted: search.is_halted(),
             unexecuted_for: target.unexecuted.map_or(0, |block| block.lasted()),
             better_image: super::releases::find_better_image(entry, target, journal, now),
-            is_untried: target.former_release.is_some() && is_never_healthy(entry, target, now.mono),
+            is_untried: target.past.releases.former.is_some() && is_never_healthy(entry, target, now.mono),
             stop: search.find().map(Box::new),
             is_switched: false,
             last_fork: last_fork(&entry.policy, target),
@@ -97,17 +97,17 @@ impl Fleet {
     pub(super) fn list_voters<'a>(&'a self, entry: &'a PolicyEntry) -> Vec<Voter<'a>> {
         let voting = self.neighbours(entry).filter(|(_, of)| of.voting.is_some());
         let nodes = voting.flat_map(|(_, of)| of.targets.values().map(move |target| (of, &**target)));
-        let describe = |(of, target): (&'a PolicyEntry, &'a TargetEntry)| Voter {
+        let describe = |(of, target): (&'a PolicyEntry, &'a Replica)| Voter {
             policy: &of.policy,
             pod: &target.pod,
             can_be_held_back: self.can_be_held_back(of, target),
             is_standby: self.is_standby(target),
-            highest_head: target.state.latest_values.peak(Signal::Head).map(|(head, _)| head),
+            highest_head: target.values.peak(Signal::Head).map(|(head, _)| head),
         };
         nodes.map(describe).collect()
     }
 
-    fn can_be_held_back(&self, entry: &PolicyEntry, target: &TargetEntry) -> bool {
+    fn can_be_held_back(&self, entry: &PolicyEntry, target: &Replica) -> bool {
         let (policy, pod) = (&entry.policy, &target.pod);
         let holds_back =
             policy.mode.acts() && policy.escalation.upgrade.as_ref().is_some_and(|step| step.hold_back);

@@ -1,11 +1,11 @@
 //! What follows for a validator from its signatures as other nodes see them, whatever its chain.
 
-use super::{Fleet, PolicyEntry, TargetEntry, TargetKey, Touched, slot_of};
+use super::{Fleet, PolicyEntry, Replica, TargetKey, Touched};
 use crate::{
     health::Finding,
     policy::{Condition, Key, Policy, Source, SourceKind, Trigger},
+    replica::roles::Signing,
     signal::{Fault, Mono, Poll, Signal, Unknown, Value},
-    work::{RoleWork, ValidatorWork},
 };
 
 #[cfg(test)]
@@ -20,11 +20,11 @@ const BEFORE_SOURCES: u8 = 0;
 
 /// Whether a validator misses blocks, and has given no answer for as long as its rule allows misses. Its breaches may be
 /// much older, from a time in which it answered or signed now and then.
-pub(super) fn has_stopped_answering_and_signing(policy: &Policy, target: &TargetEntry, now: Mono) -> bool {
+pub(super) fn has_stopped_answering_and_signing(policy: &Policy, target: &Replica, now: Mono) -> bool {
     let Some(answered_at) = target.answers.last else { return false };
-    let misses = target.state.health().firing().filter(|finding| finding.signal == Some(Signal::LastSignedAge));
+    let misses = target.health.firing().filter(|finding| finding.signal == Some(Signal::LastSignedAge));
     let mut rules = misses.filter_map(|finding| policy.rules.iter().find(|rule| rule.name == finding.rule));
-    target.state.latest_values.fault == Some(Fault::Hung)
+    target.values.fault == Some(Fault::Hung)
         && rules.any(|rule| matches!(rule.trigger, Trigger::For(hold) if now.since(answered_at) >= hold))
 }
 
@@ -45,10 +45,8 @@ impl PolicyEntry {
         let Some(target) = targets.get_mut(uid) else { return };
         let work = signatures.find_work(target, block_time, now);
         let doubt = work.doubt.or_else(|| liveness.find_doubt(target, block_time, now));
-        let work = ValidatorWork { doubt, owes_attestation, ..work };
-        if let RoleWork::Validator(known) | RoleWork::Signer(known) = &mut target.state.work.role {
-            *known = work;
-        }
+        let work = Signing { doubt, owes_attestation, ..work };
+        target.role.note_signing(work);
         target.note_missing_work(policy, now);
         let (age, rank) = if policy.reads_commits() || policy.counts_work() {
             (signatures.age(target, block_time, now), AFTER_SOURCES)
@@ -56,9 +54,9 @@ impl PolicyEntry {
             (signatures.age(target, block_time, now), BEFORE_SOURCES)
         } else if policy.reads_liveness() {
             // The counter of a client with many keys shows a stop epochs before a beacon node does.
-            let has_many_keys = target.state.work.short_waits.attestations.is_some();
+            let has_many_keys = target.waits.of("preset/unsigned").is_some();
             (liveness.age(target, block_time, now).filter(|_| !has_many_keys), BEFORE_SOURCES)
-        } else if target.state.latest_values.rank_of(Signal::LastSignedAge) == Some(BEFORE_SOURCES) {
+        } else if target.values.rank_of(Signal::LastSignedAge) == Some(BEFORE_SOURCES) {
             // The policy was edited.
             (None, BEFORE_SOURCES)
         } else {
@@ -69,7 +67,7 @@ impl PolicyEntry {
         // A breach begins with its request. The time that it took to rule out chance must not delay the repair.
         let late_by = signatures.find_belated_age(target, now).map_or(0, |age| time_in_breach(policy, age));
         let asked_at = Mono(now.0.saturating_sub(late_by));
-        target.state.file(&Poll { asked_at, observed_at: now, values, ..Poll::default() }, rank, stale_after);
+        target.values.file(&Poll { asked_at, observed_at: now, values, ..Poll::default() }, rank, stale_after);
     }
 }
 
@@ -83,7 +81,7 @@ impl Fleet {
         let block_time = self.policies.get(&key.policy).map_or(0, |entry| self.block_time(&entry.policy));
         let Some(entry) = self.policies.get_mut(&key.policy) else { return };
         let Some((target, source)) = entry.targets.get(&key.uid).zip(entry.policy.source(source)) else { return };
-        let slot = slot_of(&target.pod);
+        let slot = target.name.as_str();
         match (&source.kind, &poll.reported.address) {
             (SourceKind::CometBft { .. }, _) => entry.signatures.note_key(&slot, poll),
             (SourceKind::Solana { .. }, Some(identity)) => entry.signatures.note_identity(&slot, identity),
@@ -122,9 +120,9 @@ impl Fleet {
                 network.chain.seen_from(&key.namespace).stalled_since(now).is_none()
                     && (policy.counts_work() || !network.plan.is_irregular)
             });
-        let is_unchecked = |target: &&TargetEntry| {
-            target.state.healthy_since().is_some()
-                && now.since(target.first_seen) >= crate::work::RECOVERY
+        let is_unchecked = |target: &&Replica| {
+            target.healthy_since().is_some()
+                && now.since(target.first_seen) >= crate::health::RECOVERY
                 && !target.pod.details.expects_no_duties
                 && signatures.is_unchecked(target, policy, block_time, now)
         };
@@ -143,8 +141,8 @@ impl Fleet {
     pub(super) fn still_signs(
         &self,
         entry: &PolicyEntry,
-        validator: &TargetEntry,
-        failing: &TargetEntry,
+        validator: &Replica,
+        failing: &Replica,
         now: Mono,
     ) -> bool {
         use Signal::{BeaconNodes, ExecutionOffline, Head, HeadLag, LastSignedAge, Reachable, SignerAnswers};
@@ -157,24 +155,24 @@ impl Fleet {
                 Some(Reachable | Head | HeadLag | LastSignedAge | BeaconNodes | ExecutionOffline | SignerAnswers)
             )
         };
-        failing.state.health().firing().filter(may_stop_it).all(|finding| finding.breach_since < signed_at)
+        failing.health.firing().filter(may_stop_it).all(|finding| finding.breach_since < signed_at)
     }
 
     /// Whether a validator signs, and only its answers are late or missing.
-    pub(super) fn fails_only_to_answer(&self, entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> bool {
+    pub(super) fn fails_only_to_answer(&self, entry: &PolicyEntry, target: &Replica, now: Mono) -> bool {
         // The time of its silence must not count for a short pause in its signatures: those have their own rule.
-        let is_judged_by_signatures =
-            || {
-                let rule = entry.policy.rules.iter().any(|rule| {
-                    (rule.signal, rule.severity)
-                        == (Signal::LastSignedAge, mainstay_resources::policy::Severity::Critical)
-                });
-                let block_time = self.block_time(&entry.policy);
-                rule && target.state.health().firing().all(|finding| {
-                    entry.signatures.has_signed_since(target, finding.breach_since, block_time, now)
-                })
-            };
-        let mut firing = target.state.health().firing().peekable();
+        let is_judged_by_signatures = || {
+            let rule = entry.policy.rules.iter().any(|rule| {
+                (rule.signal, rule.severity)
+                    == (Signal::LastSignedAge, mainstay_resources::policy::Severity::Critical)
+            });
+            let block_time = self.block_time(&entry.policy);
+            rule && target
+                .health
+                .firing()
+                .all(|finding| entry.signatures.has_signed_since(target, finding.breach_since, block_time, now))
+        };
+        let mut firing = target.health.firing().peekable();
         entry.policy.role == mainstay_resources::policy::Role::Validator
             && firing.peek().is_some()
             && firing.all(|finding| matches!(finding.signal, Some(Signal::Reachable | Signal::RpcLatency)))

@@ -1,6 +1,6 @@
 //! Whether a replica works again after a step.
 
-use super::{Fleet, PolicyEntry, TargetEntry, attesting::awaits_first_attestation, snapshot::awaits_first_block};
+use super::{Fleet, PolicyEntry, Replica, attesting::awaits_first_attestation};
 use crate::{health::HealthState, pod::PodView, policy::Key, remediation::Observation, signal::Mono};
 
 impl Fleet {
@@ -17,7 +17,7 @@ impl Fleet {
     pub fn find_answering_successor(&self, key: &Key, slot: &str, former: &str, now: Mono) -> Option<String> {
         let entry = self.policies.get(key)?;
         let target = entry.targets.values().find(|target| target.pod.replaces(slot, former))?;
-        let since = target.state.sound_since().filter(|_| target.state.health().needs_only_its_owner())?;
+        let since = target.sound_since().filter(|_| target.health.needs_only_its_owner())?;
         (now.since(since) >= entry.policy.clear_for()).then(|| target.pod.name.clone())
     }
 
@@ -25,7 +25,9 @@ impl Fleet {
     pub fn find_relapsed_pod(&self, key: &Key, fits: &dyn Fn(&PodView) -> bool, now: Mono) -> Option<String> {
         let entry = self.policies.get(key)?;
         let target = entry.targets.values().find(|target| fits(&target.pod))?;
-        let has_relapsed = target.has_worked_and_died(entry, now) && !self.still_signs(entry, target, target, now);
+        let has_relapsed =
+            target.has_worked_and_died(&entry.policy, entry.signatures.find_last_signature(target), now)
+                && !self.still_signs(entry, target, target, now);
         has_relapsed.then(|| target.pod.name.clone())
     }
 
@@ -43,13 +45,11 @@ impl Fleet {
     }
 }
 
-pub(super) fn judge(entry: &PolicyEntry, target: &TargetEntry, now: Mono) -> Observation {
-    let health = target.state.health();
+pub(super) fn judge(entry: &PolicyEntry, target: &Replica, now: Mono) -> Observation {
+    let health = &target.health;
     let pod = target.pod.name.clone();
-    let rose = !awaits_first_block(&entry.policy, target);
-    let with_low_funds =
-        target.state.works_with_low_funds_since().map(|since| (HealthState::Healthy, Some(since)));
-    match with_low_funds.unwrap_or((health.kind, target.state.healthy_since())) {
+    let rose = !target.awaits_first_block(&entry.policy);
+    match target.works_since().map_or((health.kind, None), |since| (HealthState::Healthy, Some(since))) {
         (HealthState::Healthy, _) if awaits_first_attestation(entry, target, now) => {
             Observation::NotYet(format!("{pod}: it has not attested yet"))
         }

@@ -1,40 +1,15 @@
 //! The targets of a policy as people and metrics see them.
 
-use std::{
-    cell::OnceCell,
-    collections::{BTreeMap, VecDeque},
-};
+use std::{cell::OnceCell, collections::BTreeMap};
 
-use super::{Fleet, NetworkEntry, TargetEntry, TargetKey, slot_of, view};
+use super::{Fleet, NetworkEntry, Replica, TargetKey, view};
 use crate::{
-    chain::{NetworkView, Voter},
-    health::{HealthState, TargetHealth, TargetState},
+    chain::NetworkView,
+    health::{HealthState, TargetHealth},
     pod::PodView,
     policy::{Key, Limit, NetworkPlan, Policy, Rule},
     signal::{Arrival, Mono, Reading, Signal, Value},
 };
-
-/// For how long changes of health are kept (milliseconds), and how many of each replica.
-const KEPT: u64 = 3_600_000;
-const MOST: usize = 60;
-
-/// The changes of health of a replica in the last hour, oldest first, each with the new state.
-#[derive(Debug, Default)]
-pub(super) struct HealthChanges(VecDeque<(Mono, HealthState)>);
-
-impl HealthChanges {
-    pub(super) fn note(&mut self, health: HealthState, now: Mono) {
-        // One older change is kept: it says what the hour began with.
-        while self.0.len() >= MOST || self.0.get(1).is_some_and(|(at, _)| now.since(*at) > KEPT) {
-            self.0.pop_front();
-        }
-        self.0.push_back((now, health));
-    }
-
-    fn is_over(&self, now: Mono) -> bool {
-        self.0.back().is_none_or(|(at, health)| *health == HealthState::Healthy && now.since(*at) > KEPT)
-    }
-}
 
 /// A target under one policy.
 pub struct Watched<'a> {
@@ -43,10 +18,9 @@ pub struct Watched<'a> {
     pub pod: &'a PodView,
     /// Since when this process observes the policy.
     pub observed_since: Mono,
-    state: &'a TargetState,
+    state: &'a Replica,
     address: Option<&'a String>,
-    changes: Option<&'a HealthChanges>,
-    voter: &'a Voter,
+
     networks: &'a BTreeMap<String, NetworkEntry>,
     /// The network without this target's vote, computed when it is first needed.
     view: OnceCell<NetworkView>,
@@ -55,11 +29,11 @@ pub struct Watched<'a> {
 
 impl Watched<'_> {
     pub fn health(&self) -> &TargetHealth {
-        self.state.health()
+        &self.state.health
     }
 
     pub fn slot(&self) -> String {
-        slot_of(self.pod).into_owned()
+        self.pod.replica_name().into_owned()
     }
 
     /// The address of the key that it has to sign with, if it is a validator of `CometBFT` and no standby.
@@ -68,13 +42,14 @@ impl Watched<'_> {
     }
 
     pub fn read(&self, signal: Signal) -> Reading {
-        let view = self.view.get_or_init(|| view(self.networks, self.policy, self.voter, self.now));
+        let view =
+            self.view.get_or_init(|| view(self.networks, self.policy, &self.state.membership.voter, self.now));
         self.state.read(signal, view, self.now)
     }
 
     /// Its changes of health in the last hour, oldest first, each with the new state.
     pub fn changes(&self) -> impl Iterator<Item = (Mono, HealthState)> {
-        self.changes.into_iter().flat_map(|changes| changes.0.iter().copied())
+        self.state.past.changes.iter().copied()
     }
 
     /// A number in millionths of its unit, if it is known.
@@ -89,14 +64,14 @@ impl Watched<'_> {
         }
     }
 
-    /// See [`TargetState::list_unevaluated_rules`].
+    /// See [`Replica::list_unevaluated_rules`].
     pub fn list_unevaluated_rules(&self) -> impl Iterator<Item = &Rule> {
         self.state.list_unevaluated_rules()
     }
 
     /// See [`crate::signal::Reported::balances`].
     pub fn balances(&self) -> &[(String, i64)] {
-        &self.state.latest_values.balances
+        &self.state.values.balances
     }
 
     /// After how long (milliseconds) the chain jails the validator if it signs no block from now on. Unknown as long as it
@@ -122,7 +97,7 @@ impl Fleet {
         let of = entry.zip(network);
         of.into_iter().flat_map(move |(entry, network)| {
             entry.targets.values().map(move |target| {
-                let TargetEntry { pod, state, voter, .. } = &**target;
+                let (pod, state) = (&target.pod, &**target);
                 Watched {
                     policy: &entry.policy,
                     network: &network.plan,
@@ -130,8 +105,7 @@ impl Fleet {
                     observed_since: entry.since,
                     state,
                     address: entry.policy.reads_commits().then(|| entry.signatures.key_of(target)).flatten(),
-                    changes: entry.history.changes.get(&*slot_of(pod)),
-                    voter,
+
                     networks: &self.networks,
                     view: OnceCell::new(),
                     now,
@@ -144,17 +118,7 @@ impl Fleet {
     pub fn set_forecasts(&mut self, key: &TargetKey, forecasts: &[(Signal, Limit, Arrival)]) {
         if let Some(target) = self.policies.get_mut(&key.policy).and_then(|entry| entry.targets.get_mut(&key.uid))
         {
-            target.state.set_forecasts(forecasts);
-            let of_disk =
-                forecasts.iter().find(|(signal, limit, _)| *signal == Signal::DiskUsedRatio && !limit.falling);
-            target.disk_full_in = of_disk.map(|(.., arrival)| *arrival);
-        }
-    }
-
-    /// Drops the changes of replicas that have been healthy for long, which most are.
-    pub(super) fn forget_changes(&mut self, now: Mono) {
-        for entry in self.policies.values_mut() {
-            entry.history.changes.retain(|_, changes| !changes.is_over(now));
+            target.set_forecasts(forecasts);
         }
     }
 }

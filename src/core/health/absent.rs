@@ -1,6 +1,6 @@
 //! `absent`: there is no reading. The only rule on missing readings; it never leads to an action.
 
-use super::hold::RuleMatch;
+use super::RuleMatch;
 use crate::signal::{Signal, Unknown};
 
 pub(super) fn rule_match(known: bool) -> RuleMatch {

@@ -1,29 +1,24 @@
-//! PURE. Evaluates the health of targets, with evidence; one file per kind of rule.
+//! PURE. What one rule sees in the latest values of a target, and the health states with their evidence. For how long it has
+//! seen that is for the meters of `replica`.
 //!
-//! The input of a rule is a [`over_time::AgingSample`]: a sample and how time alone changes it. At every instant it is one of four
-//! [`hold::RuleMatch`]s to the rule; [`hold::Hold`] tracks for how long, and decides when the rule fires and clears. The result
-//! does not depend on how often health is evaluated: each evaluation replays the time since the last one event by event, so
-//! that every `for` ends and every sample goes stale exactly when due.
-//!
-//! Four rules of the presets only measure: `work` hands their readings to the judge.
+//! The input of a rule is an [`AgingSample`]: a sample and how time alone changes it. At every instant it is one of four
+//! [`RuleMatch`]es to the rule.
 
 mod absent;
-mod hold;
-
 mod over_time;
 mod rule;
 mod stalled;
 mod state;
-mod target;
-#[cfg(test)]
-mod testing;
-#[cfg(test)]
-mod tests;
 mod threshold;
-mod work;
 
+pub(crate) use over_time::{AgingSample, AgingValue};
 pub use rule::read;
+pub(crate) use rule::{RuleMatch, RuleState, WORK_SIGNALS, is_syncing};
 pub use state::{Finding, HealthState, TargetHealth};
-pub use target::TargetState;
 
 pub use crate::signal::words::span;
+
+/// An unreliable pod has recovered after this long (milliseconds) without a loss.
+pub const RECOVERY: u64 = 120_000;
+/// A shorter failure (milliseconds) is a pause.
+pub const PAUSE: u64 = 30_000;

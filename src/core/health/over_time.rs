@@ -8,7 +8,7 @@ use crate::signal::{
 
 /// A sample and how time alone changes it: it goes stale, and an age grows.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct AgingSample {
+pub struct AgingSample {
     pub asked_at: Mono,
     pub observed_at: Mono,
     /// For how long the sample is valid (milliseconds).
@@ -17,7 +17,7 @@ pub(super) struct AgingSample {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum AgingValue {
+pub enum AgingValue {
     Value(Value),
     /// An answer that counts as none, and why it is unusable.
     Unusable(String),

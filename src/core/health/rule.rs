@@ -1,93 +1,112 @@
-//! One rule applied to one target: its input, the result, and its history.
+//! One rule applied to one target: its input, and whether that breaches it.
 
 use std::{sync::Arc, time::Duration};
 
 use mainstay_resources::policy::{Mode, Severity};
 
-use super::{
-    absent,
-    hold::{Hold, Phase, RuleMatch},
-    over_time::{AgingSample, AgingValue},
-    stalled::Mark,
-    state::Finding,
-    threshold,
-};
+use super::{AgingSample, AgingValue, absent, stalled::Mark, threshold};
 use crate::{
     chain::NetworkView,
     policy::{Condition, FAILED_FOR, Policy, Rule, Trigger, words},
     signal::{Arrival, HeadHistory, LatestValues, Mono, Signal, Unknown, Value},
-    work::CONFIRMED_AFTER,
 };
 
 /// Milliseconds.
 const ONE_POLL: u64 = 5_000;
 
-/// How a rule of the preset treats a node.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub(super) struct Serving {
-    /// A node that syncs has to come as close to the head as one whose rule has fired.
-    waits_for_sync: bool,
-    /// A breach that has lasted longer (milliseconds) takes the node out of its Services before the rule fires.
-    reroute_after: Option<u64>,
-    /// Whether the judge decides when it fires.
-    is_judged: bool,
+/// The signals by which a role shows its work. Each has one rule of the preset.
+pub const WORK_SIGNALS: [Signal; 4] = [Signal::Reachable, Signal::Head, Signal::HeadLag, Signal::LastSignedAge];
+
+/// What a reading means to a rule at one instant.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum RuleMatch {
+    Breach,
+    /// Not a breach, but not good enough to clear a rule that fires.
+    Between,
+    Clear,
+    Unknown,
 }
 
-impl Serving {
-    pub fn of(policy: &Policy, rule: &Rule) -> Self {
-        let is_critical = rule.is_of_the_preset() && rule.severity == Severity::Critical;
-        let applies = is_critical && policy.serves_clients();
-        let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
-        // No operator should be asked for an approval because of a pause of some seconds.
-        let escalation = (policy.mode != Mode::Approve).then_some(&policy.escalation);
-        let after = escalation.and_then(|of| {
-            of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
-        });
-        Self {
-            waits_for_sync: is_critical && rule.signal == Signal::HeadLag,
-            reroute_after: after.filter(|_| applies && affects_clients),
-            is_judged: super::work::is_judged(policy, rule),
-        }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) struct RuleState {
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct RuleState {
     /// As its policy has it, and as it applies to this pod.
     of_policy: Arc<Rule>,
     rule: Arc<Rule>,
-    course: AgingSample,
+    /// What a single failure waits instead of the `for` of the rule (milliseconds).
+    short_wait: Option<u32>,
+    measures_work: bool,
+    /// A breach that has lasted longer (milliseconds) takes the node out of its Services before the rule fires.
+    reroute_after: Option<u64>,
+    sample: AgingSample,
     /// For `stalled`: the position of the head. Boxed, because the other rules of each target have none.
     mark: Option<Box<Mark>>,
     /// For `forecast`.
     pub arrival: Option<Box<Arrival>>,
-    hold: Hold,
-    serving: Serving,
-    /// The evidence message, with the numbers of the newest sample that breached the rule.
+    last_match: RuleMatch,
+    /// Since when that has had its value.
+    turned_at: Mono,
+    has_had_value: bool,
+    /// The start of its breach, which outlasts a few missing samples.
+    breached_since: Option<Mono>,
+    /// The last known samples, one bit each, newest lowest; set if the sample breached.
+    window: u64,
+    counted_at: Option<Mono>,
+    /// The message with the numbers of the newest sample that breached the rule, and when that was observed.
     evidence: Box<str>,
-    /// When the newest sample behind the breach was observed.
-    evidence_at: Mono,
+    observed_at: Mono,
 }
 
 // Each target has about ten, so what is rarely set is boxed.
 const _: () = assert!(size_of::<RuleState>() <= 224);
 
 impl RuleState {
-    pub fn new(rule: &Rule, serving: Serving, now: Mono) -> Self {
+    pub fn new(rule: &Rule, now: Mono) -> Self {
         let rule = Arc::new(rule.clone());
         let mut state = Self {
             of_policy: Arc::clone(&rule),
             rule,
-            course: AgingSample::not_yet(now),
+            short_wait: None,
+            measures_work: false,
+            reroute_after: None,
+            sample: AgingSample::not_yet(now),
             mark: None,
             arrival: None,
-            hold: Hold::new(now),
-            serving,
+            last_match: RuleMatch::Unknown,
+            turned_at: now,
+            has_had_value: false,
+            breached_since: None,
+            window: 0,
+            counted_at: None,
             evidence: Box::default(),
-            evidence_at: now,
+            observed_at: now,
         };
         state.advance(None, now);
-        state.with(serving)
+        state
+    }
+
+    /// Learns how its policy uses it. A rule that a user wrote fires as written, but the clients of a node suffer from its
+    /// failed polls whatever their wait is.
+    #[must_use]
+    pub fn under(self, policy: &Policy) -> Self {
+        let (rule, written) = (&self.of_policy, &policy.written);
+        let is_critical = rule.is_of_the_preset() && rule.severity == Severity::Critical;
+        let measures_work = match (rule.name.as_str(), rule.signal) {
+            ("preset/silent", Signal::Reachable) => !written.silence_rule || policy.serves_clients(),
+            ("preset/stalled", Signal::Head) | ("preset/behind", Signal::HeadLag) => !written.head_rules,
+            ("preset/unsigned", Signal::LastSignedAge) => !written.signature_rule,
+            _ => false,
+        };
+        let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
+        // No person should be asked for an approval because of a pause of some seconds.
+        let steps = Some(&policy.escalation).filter(|_| policy.mode != Mode::Approve && policy.serves_clients());
+        let reroute_after = steps.filter(|_| is_critical && affects_clients).and_then(|of| {
+            of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
+        });
+        Self {
+            measures_work: measures_work && is_critical && matches!(rule.trigger, Trigger::For(_)),
+            reroute_after,
+            ..self
+        }
     }
 
     pub fn rule(&self) -> &Rule {
@@ -98,123 +117,200 @@ impl RuleState {
         &self.of_policy
     }
 
-    /// For a rule on the age of the last work: lowers the age that breaches it, or gives it back that of its policy.
-    pub fn limit_age(&mut self, limit: Option<Duration>) {
-        let limit = limit.and_then(|limit| i64::try_from(limit.as_micros()).ok());
-        self.rule = match (limit, self.of_policy.condition, self.of_policy.trigger) {
-            (Some(limit), Condition::Above(usual), Trigger::For(hold)) if limit < usual => Arc::new(Rule {
+    /// Whether it shares its meter with what the role has lost.
+    pub const fn measures_work(&self) -> bool {
+        self.measures_work
+    }
+
+    /// Lets it fire after this time without work, or as its policy says. A rule on the age of the last work is breached sooner.
+    pub fn set_wait(&mut self, wait: Option<Duration>) {
+        let usual = &self.of_policy;
+        let is_on_age = matches!(usual.signal, Signal::LastSignedAge | Signal::RelayEventsAge);
+        self.short_wait = wait.filter(|_| !is_on_age).and_then(|wait| wait.as_millis().try_into().ok());
+        let limit = wait.filter(|_| is_on_age).and_then(|wait| i64::try_from(wait.as_micros()).ok());
+        self.rule = match (limit, usual.condition, usual.trigger) {
+            (Some(limit), Condition::Above(age), Trigger::For(hold)) if limit < age => Arc::new(Rule {
                 condition: Condition::Above(limit),
                 trigger: Trigger::For(hold.min(ONE_POLL)),
-                clear_at: self.of_policy.clear_at.map(|at| at.min(limit)),
-                ..Rule::clone(&self.of_policy)
+                clear_at: usual.clear_at.map(|at| at.min(limit)),
+                ..Rule::clone(usual)
             }),
-            _ => Arc::clone(&self.of_policy),
+            _ => Arc::clone(usual),
         };
     }
 
-    /// Lets it fire after this time, if that is sooner.
-    pub fn limit_hold(&mut self, limit: Option<Duration>) {
-        let limit = limit.and_then(|limit| u64::try_from(limit.as_millis()).ok());
-        self.rule = match (limit, self.of_policy.trigger) {
-            (Some(limit), Trigger::For(hold)) if limit < hold => {
-                Arc::new(Rule { trigger: Trigger::For(limit), ..Rule::clone(&self.of_policy) })
+    /// For how long it has to be breached; `None` while too few of its samples are. `fires`: whether it does already.
+    pub fn find_wait(&self, fires: bool) -> Option<Duration> {
+        match self.rule.trigger {
+            Trigger::For(hold) => Some(Duration::from_millis(hold)),
+            Trigger::Samples { samples, .. } => {
+                (fires || self.window.count_ones() >= samples).then_some(Duration::ZERO)
             }
-            _ => Arc::clone(&self.of_policy),
-        };
-    }
-
-    /// Its history stays.
-    pub fn with(mut self, serving: Serving) -> Self {
-        (self.serving, self.hold.only_measures) = (serving, serving.is_judged);
-        self
-    }
-
-    pub const fn is_judged(&self) -> bool {
-        self.serving.is_judged
-    }
-
-    pub fn last_match(&self) -> RuleMatch {
-        self.hold.rule_match()
-    }
-
-    /// The message about the newest sample that breached it, and when that was observed.
-    pub fn evidence(&self) -> (&str, Mono) {
-        (&self.evidence, self.evidence_at)
-    }
-
-    /// Since when every reading has breached it. A stall begins with the first block that the node lacks.
-    pub fn run_since(&self, heads: &HeadHistory) -> Option<Mono> {
-        self.hold.run_since().map(|run| self.mark.as_ref().and(heads.overtaken_at()).unwrap_or(run))
-    }
-
-    /// For the next process, unless the history has it.
-    pub fn find_breach(&self, now: Mono) -> Option<(Mono, u64)> {
-        self.hold.find_breach(now).filter(|_| !self.is_judged())
-    }
-
-    /// It fires only after new observations, however long it has lasted before.
-    pub fn resume_breach(&mut self, since: Mono, lasted: u64) {
-        if let (Trigger::For(hold), false) = (self.rule.trigger, self.is_judged()) {
-            let confirmed_after =
-                if self.rule.severity == Severity::Warning { Duration::ZERO } else { CONFIRMED_AFTER };
-            self.hold.resumed = Some(Box::new((since, lasted.min(Mono(hold).before(confirmed_after).0))));
         }
     }
 
+    pub fn short_wait(&self) -> Option<Duration> {
+        self.short_wait.map(|millis| Duration::from_millis(millis.into()))
+    }
+
+    /// The preset's rule on the age of the last signature is breached only so long after the work has stopped.
+    pub fn time_before_breach(&self) -> Duration {
+        match (self.rule.signal, self.rule.condition) {
+            (Signal::LastSignedAge, Condition::Above(age)) if self.measures_work => {
+                Duration::from_micros(age.unsigned_abs())
+            }
+            _ => Duration::ZERO,
+        }
+    }
+
+    pub const fn last_match(&self) -> RuleMatch {
+        self.last_match
+    }
+
+    /// The same, but a rule that fires because n of m samples breached is breached while n of them are.
+    pub fn match_while(&self, fires: bool) -> RuleMatch {
+        match self.rule.trigger {
+            Trigger::Samples { .. } if fires && self.last_match != RuleMatch::Unknown => {
+                match self.find_wait(false) {
+                    Some(_) => RuleMatch::Breach,
+                    None => self.rule.clear_at.map_or(RuleMatch::Clear, |_| self.last_match),
+                }
+            }
+            _ => self.last_match,
+        }
+    }
+
+    pub const fn has_had_value(&self) -> bool {
+        self.has_had_value
+    }
+
+    /// Whether it has had no value for as long as a sample is valid. That ends a breach.
+    pub fn is_blind_for_long(&self, now: Mono) -> bool {
+        self.last_match == RuleMatch::Unknown && now >= self.turned_at.plus(self.sample.stale_after)
+    }
+
+    pub const fn breached_since(&self) -> Option<Mono> {
+        self.breached_since
+    }
+
+    pub const fn is_breached(&self) -> bool {
+        self.breached_since.is_some()
+    }
+
+    /// While its newest reading breaches it: when the work stopped. A stall begins with the first block that the node lacks.
+    pub fn find_start_of_loss(&self, heads: &HeadHistory) -> Option<Mono> {
+        let since = self.breached_since.filter(|_| self.last_match == RuleMatch::Breach)?;
+        Some(self.mark.as_ref().and(heads.overtaken_at()).unwrap_or(since).before(self.time_before_breach()))
+    }
+
+    pub fn evidence(&self) -> &str {
+        &self.evidence
+    }
+
+    pub const fn observed_at(&self) -> Mono {
+        self.observed_at
+    }
+
     pub const fn reroute_after(&self) -> Option<u64> {
-        self.serving.reroute_after
+        self.reroute_after
     }
 
     pub const fn sample(&self) -> &AgingSample {
-        &self.course
+        &self.sample
     }
 
-    /// Whether it breaches or fires, and not only until enough samples are good.
-    pub fn is_breached(&self) -> bool {
-        self.hold.phase() != Phase::Calm && self.hold.rule_match() != RuleMatch::Clear
+    /// A node that syncs has to come as close to the head as one whose rule has fired.
+    fn waits_for_sync(&self) -> bool {
+        self.rule.is_of_the_preset()
+            && (self.rule.severity, self.rule.signal) == (Severity::Critical, Signal::HeadLag)
     }
 
-    pub fn phase(&self) -> Phase {
-        self.hold.phase()
+    /// The next instant after `after` at which its match changes without new input.
+    pub fn find_next_turn(&self, after: Mono) -> Option<Mono> {
+        let shows = self.sample.shows.as_ref().ok();
+        let age = if let Some(AgingValue::AgeOf(since)) = shows { Some(*since) } else { None };
+        let passes = age.into_iter().flat_map(|since| threshold::passes(&self.rule, since));
+        let forgets =
+            (self.last_match == RuleMatch::Unknown).then(|| self.turned_at.plus(self.sample.stale_after));
+        passes.chain(shows.map(|_| self.sample.stale_at())).chain(forgets).filter(|at| *at > after).min()
+    }
+
+    /// Advances to an instant, possibly with new input.
+    pub fn advance(&mut self, arrival: Option<AgingSample>, now: Mono) {
+        // A breach shown by a sample began with its request; one caused by the passing of time begins now.
+        let (is_new, mut began) = (arrival.is_some(), arrival.as_ref().map_or(now, |sample| sample.asked_at));
+        if let Some(sample) = arrival {
+            self.sample = sample;
+            began = self.follow_heads(now).unwrap_or(began);
+        }
+        let reading = self.rule_match(now);
+        let has_turned = std::mem::replace(&mut self.last_match, reading) != reading;
+        self.turned_at = if has_turned { now } else { self.turned_at };
+        if reading == RuleMatch::Unknown {
+            if self.is_blind_for_long(now) {
+                (self.window, self.breached_since) = (0, None);
+            }
+            return;
+        }
+        self.has_had_value = true;
+        self.breached_since = (reading == RuleMatch::Breach).then(|| self.breached_since.unwrap_or(began));
+        if let Trigger::Samples { of, .. } = self.rule.trigger
+            && self.counted_at.replace(self.sample.observed_at) != self.counted_at
+        {
+            let kept = u64::MAX.checked_shr(64_u32.saturating_sub(of)).unwrap_or(0);
+            self.window = (self.window << 1 | u64::from(reading == RuleMatch::Breach)) & kept;
+        }
+        if reading != RuleMatch::Clear || self.window != 0 {
+            self.observed_at = self.sample.observed_at;
+        }
+        if (is_new || has_turned)
+            && (reading == RuleMatch::Breach || (reading == RuleMatch::Between && !self.measures_work))
+        {
+            self.word_breach(now);
+        }
+    }
+
+    pub fn word_breach(&mut self, now: Mono) {
+        self.evidence = self.sentence(now).into();
     }
 
     /// Whether the rule cannot be evaluated although it should be. A preset rule on a signal that the node's software does
     /// not offer does not apply, and a node that has a fresh head needs no other to be compared with. A rule written by a
     /// user always applies.
     pub fn blind(&self, has_fresh_head: bool) -> bool {
-        let excused = match self.course.shows {
+        let excused = match self.sample.shows {
             // Every source offers `reachable`, unless other software has the port.
             Err(Unknown::Unsupported) => self.rule.signal != Signal::Reachable,
             Err(Unknown::NoReference) => has_fresh_head,
             _ => false,
         };
-        self.hold.rule_match() == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset())
+        self.last_match == RuleMatch::Unknown && !(excused && self.rule.is_of_the_preset())
     }
 
     /// Whether it is blind for lack of a value. A wallet that spends nothing has no runway, which is no fault.
     pub fn lacks_value(&self, has_fresh_head: bool) -> bool {
-        let is_idle = (self.rule.signal, &self.course.shows) == (Signal::WalletRunway, &Err(Unknown::NotYet));
-        self.course.shows.is_err() && self.blind(has_fresh_head) && !is_idle
+        let is_idle = (self.rule.signal, &self.sample.shows) == (Signal::WalletRunway, &Err(Unknown::NotYet));
+        self.sample.shows.is_err() && self.blind(has_fresh_head) && !is_idle
     }
 
     /// Whether this node or another is on a fork, and nothing shows which.
     pub fn may_be_forked(&self) -> bool {
-        self.course.shows == Err(Unknown::Split)
+        self.sample.shows == Err(Unknown::Split)
     }
 
     pub fn blindness(&self) -> String {
-        if (self.rule.signal, self.course.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
+        if (self.rule.signal, self.sample.unknown()) == (Signal::Reachable, Unknown::Unsupported) {
             return "its port does not offer the API of the policy's source: check the family and the port".into();
         }
-        if self.rule.condition == Condition::Stalled && self.course.unknown() == Unknown::NoReference {
+        if self.rule.condition == Condition::Stalled && self.sample.unknown() == Unknown::NoReference {
             return "it has no recent block, and no reference shows whether the chain has halted".into();
         }
-        absent::sentence(self.rule.signal, &self.course.unknown())
+        absent::sentence(self.rule.signal, &self.sample.unknown())
     }
 
     /// The current input, if it differs from that of the last evaluation, and since when it applies.
     pub fn look(&self, seen: &LatestValues, view: &NetworkView, now: Mono) -> Option<(Mono, AgingSample)> {
-        let course = match self.rule.condition {
+        let sample = match self.rule.condition {
             Condition::Stalled => AgingSample::of_heads(seen, view),
             Condition::Diverged => AgingSample::of_blocks(self.rule.signal, seen, view)
                 .map(|sample| self.keep_difference(sample, seen)),
@@ -222,7 +318,7 @@ impl RuleState {
                 shows: sample.shows.map(|_| AgingValue::Forecast(self.arrival.as_deref().copied())),
                 ..sample
             }),
-            Condition::Above(_) if self.serving.waits_for_sync && is_syncing(seen) => {
+            Condition::Above(_) if self.waits_for_sync() && is_syncing(seen) => {
                 AgingSample::of(self.rule.signal, seen, view).map(|sample| AgingSample {
                     shows: sample.shows.map(|lag| AgingValue::LagOfSync(lag.value(now))),
                     ..sample
@@ -232,114 +328,34 @@ impl RuleState {
                 AgingSample::of(self.rule.signal, seen, view)
             }
         };
-        let course = course.filter(|course| *course != self.course)?;
-        let new_sample = course.observed_at != self.course.observed_at;
-        Some((if new_sample { course.observed_at } else { now }, course))
+        let sample = sample.filter(|sample| *sample != self.sample)?;
+        let new_sample = sample.observed_at != self.sample.observed_at;
+        Some((if new_sample { sample.observed_at } else { now }, sample))
     }
 
     /// The others forget old blocks as the chain moves on. A node that differed still does while its head stands.
     fn keep_difference(&self, sample: AgingSample, seen: &LatestValues) -> AgingSample {
-        let differed = matches!(self.course.shows, Ok(AgingValue::Compared(comparison)) if comparison.differs());
-        let stands = || seen.peak(Signal::Head).is_some_and(|(_, since)| since <= self.course.observed_at);
+        let differed = matches!(self.sample.shows, Ok(AgingValue::Compared(comparison)) if comparison.differs());
+        let stands = || seen.peak(Signal::Head).is_some_and(|(_, since)| since <= self.sample.observed_at);
         if differed && matches!(sample.shows, Err(Unknown::NoReference | Unknown::Split)) && stands() {
-            return AgingSample { shows: self.course.shows.clone(), ..sample };
+            return AgingSample { shows: self.sample.shows.clone(), ..sample };
         }
         sample
     }
 
-    /// The next instant after `after` at which something changes without new input.
-    pub fn next(&self, after: Mono) -> Option<Mono> {
-        let shows = self.course.shows.as_ref().ok();
-        let stale = shows.map(|_| self.course.stale_at());
-        let since = shows.and_then(|shows| match shows {
-            AgingValue::AgeOf(since) => Some(*since),
-            AgingValue::Value(_)
-            | AgingValue::Unusable(_)
-            | AgingValue::LagOfSync(_)
-            | AgingValue::Heads { .. }
-            | AgingValue::Compared(_)
-            | AgingValue::Forecast(_) => None,
-        });
-        let passes = since.into_iter().flat_map(|since| threshold::passes(&self.rule, since));
-        let turns = passes.chain(stale).filter(|at| *at > after);
-        turns.chain(self.hold.next(&self.rule, self.course.stale_after)).min()
-    }
-
-    /// Advances to an instant, possibly with new input.
-    pub fn advance(&mut self, arrival: Option<AgingSample>, now: Mono) {
-        // A breach shown by a sample began with its request; one caused by the passing of time begins now.
-        let mut began = arrival.as_ref().map_or(now, |course| course.asked_at);
-        let is_new = arrival.is_some();
-        if let Some(course) = arrival {
-            self.course = course;
-            began = self.follow_heads(now).unwrap_or(began);
-        }
-        let reading = self.rule_match(now);
-        if let (Trigger::Samples { of, .. }, true) = (self.rule.trigger, reading != RuleMatch::Unknown) {
-            self.hold.count(self.course.observed_at, reading == RuleMatch::Breach, of);
-        }
-        let has_advanced = self.hold.step(&self.rule, reading, began, self.course.stale_after, now);
-        if matches!(self.hold.rule_match(), RuleMatch::Breach | RuleMatch::Between) {
-            self.evidence_at = self.course.observed_at;
-        }
-        match self.hold.phase() {
-            Phase::Calm if self.is_judged() => {}
-            Phase::Calm => self.evidence = Box::default(),
-            Phase::Breaching { .. } | Phase::Firing { .. } => {
-                if has_advanced || (is_new && matches!(reading, RuleMatch::Breach | RuleMatch::Between)) {
-                    self.evidence = self.sentence(now).into();
-                }
-            }
-        }
-    }
-
-    /// The finding, if the rule breaches or fires. `ready_since`: since when the kubelet lets the pod serve.
-    pub fn finding(&self, ready_since: Option<Mono>, heads: &HeadHistory) -> Option<Finding> {
-        let (breach_since, firing) = match self.hold.phase() {
-            Phase::Calm => return None,
-            _ if self.is_judged() => return None,
-            Phase::Breaching { since, .. } => (since, false),
-            Phase::Firing { since } => (since, true),
-        };
-        // A disk that is full tomorrow is no reason to block a restart today.
-        let only_warns_ahead =
-            matches!(self.rule.condition, Condition::Forecast(_)) && self.rule.severity == Severity::Warning;
-        Some(Finding {
-            rule: self.rule.name.clone(),
-            signal: (!only_warns_ahead).then_some(self.rule.signal),
-            severity: self.rule.severity,
-            firing,
-            clearing: self.hold.rule_match() == RuleMatch::Clear,
-            reroutes: !firing && ready_since.is_some_and(|ready| self.has_failed_clients(ready, heads)),
-            intermittent: false,
-            breach_since,
-            observed_at: self.evidence_at,
-            evidence: self.evidence.to_string(),
-        })
-    }
-
-    /// Whether the samples prove that the node has failed its clients for `reroute.after`.
-    fn has_failed_clients(&self, ready_since: Mono, heads: &HeadHistory) -> bool {
-        let Some(after) = self.serving.reroute_after else { return false };
-        // The closed port of a start has failed no client, and is open once the pod is ready. A lag is still there.
-        let counts_from = if self.rule.signal == Signal::Reachable { ready_since } else { Mono(0) };
-        let lasted = |since: Mono| self.evidence_at.since(since.max(counts_from));
-        self.run_since(heads).is_some_and(|since| lasted(since) >= after)
-    }
-
     /// Returns when a stall that begins now has begun.
     fn follow_heads(&mut self, now: Mono) -> Option<Mono> {
-        let Ok(AgingValue::Heads { own, network }) = self.course.shows else {
+        let Ok(AgingValue::Heads { own, network }) = self.sample.shows else {
             return None;
         };
         // A rule that waits for less than a few polls would fire later.
-        let confirms = matches!(self.rule.trigger, Trigger::For(hold) if hold >= self.course.stale_after);
-        let mark = self.mark.get_or_insert_with(|| Box::new(Mark::new(own, network, self.course.observed_at)));
-        Some(mark.follow(own, network, &self.course, confirms, now))
+        let confirms = matches!(self.rule.trigger, Trigger::For(hold) if hold >= self.sample.stale_after);
+        let mark = self.mark.get_or_insert_with(|| Box::new(Mark::new(own, network, self.sample.observed_at)));
+        Some(mark.follow(own, network, &self.sample, confirms, now))
     }
 
     fn rule_match(&self, now: Mono) -> RuleMatch {
-        let shows = self.course.at(now);
+        let shows = self.sample.at(now);
         match (self.rule.condition, shows) {
             (Condition::Absent, shows) => absent::rule_match(shows.is_some()),
             (Condition::Stalled, Some(_)) => self.mark.as_deref().map_or(RuleMatch::Unknown, Mark::rule_match),
@@ -370,13 +386,13 @@ impl RuleState {
 
     fn sentence(&self, now: Mono) -> String {
         let signal = self.rule.signal;
-        match (self.rule.condition, &self.course.shows, &self.mark) {
+        match (self.rule.condition, &self.sample.shows, &self.mark) {
             (_, Ok(AgingValue::LagOfSync(lag)), _) => format!("it syncs, and is {} behind", signal.format(lag)),
             (Condition::Below(_), Ok(AgingValue::Unusable(why)), _) => {
                 format!("its answers are unusable, while those of other pods are not: {why}")
             }
             (Condition::Above(_) | Condition::Below(_), Ok(shows), _) => {
-                threshold::sentence(&self.rule, &shows.value(now), self.hold.breaches())
+                threshold::sentence(&self.rule, &shows.value(now), self.window.count_ones())
             }
             (Condition::Stalled, _, Some(mark)) => mark.sentence(),
             (Condition::Diverged, Ok(AgingValue::Compared(comparison)), _) => {
@@ -385,12 +401,12 @@ impl RuleState {
             (Condition::Forecast(limit), Ok(AgingValue::Forecast(Some(arrival))), _) => {
                 format!("{} {arrival}", words::describe_event(signal, limit))
             }
-            _ => absent::sentence(signal, &self.course.unknown()),
+            _ => absent::sentence(signal, &self.sample.unknown()),
         }
     }
 }
 
-pub(super) fn is_syncing(seen: &LatestValues) -> bool {
+pub fn is_syncing(seen: &LatestValues) -> bool {
     seen.latest(Signal::Syncing).is_some_and(|syncing| *syncing.value == Ok(Value::Whole(1)))
 }
 

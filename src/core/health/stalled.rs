@@ -1,6 +1,6 @@
 //! `stalled`: the head does not rise although the network's head is ahead.
 
-use super::{hold::RuleMatch, over_time::AgingSample};
+use super::{RuleMatch, over_time::AgingSample};
 use crate::signal::{Mono, words::number};
 
 /// Blocks by which the network must be ahead: a single one may still be on its way.
@@ -9,7 +9,7 @@ pub(super) const AHEAD: u64 = 2;
 const ARRIVES_WITHIN: u64 = 4_000;
 
 /// The head at the newest sample, and how it got there.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Mark {
     head: u64,
     /// When the newest sample was observed.

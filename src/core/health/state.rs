@@ -9,7 +9,7 @@ use crate::signal::{Mono, Signal};
 const OF_ONE_CHAIN: [&str; 3] = ["preset/poor", "preset/empty", "preset/expiring"];
 
 /// The health of a target.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetHealth {
     pub kind: HealthState,
@@ -21,7 +21,7 @@ pub struct TargetHealth {
     pub unknown: String,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum HealthState {
     /// Every critical rule is evaluated and none breaches.
     Healthy,
@@ -30,6 +30,7 @@ pub enum HealthState {
     /// A critical rule fires.
     Unhealthy,
     /// A critical rule cannot be evaluated.
+    #[default]
     Unknown,
 }
 
@@ -87,6 +88,24 @@ impl TargetHealth {
     pub fn is_intermittent(&self) -> bool {
         self.critical().next().is_some()
             && self.critical().all(|finding| finding.intermittent && finding.signal == Some(Signal::Reachable))
+    }
+
+    /// The first that fires on this signal, and not only until enough samples are good.
+    pub fn find_firing(&self, signal: Signal) -> Option<&Finding> {
+        self.firing().find(|finding| finding.signal == Some(signal) && !finding.clearing)
+    }
+
+    /// Whether a critical rule on this signal breaches or fires.
+    pub fn breaches(&self, signal: Signal) -> bool {
+        self.critical().any(|finding| finding.signal == Some(signal))
+    }
+
+    /// What a decision can depend on, without the numbers.
+    pub(crate) fn outline(&self) -> (HealthState, Vec<(String, [bool; 3])>) {
+        let outline = |of: &Finding| {
+            (of.rule.clone(), [of.firing, of.reroutes, of.firing && of.intermittent && !of.clearing])
+        };
+        (self.kind, self.findings.iter().map(outline).collect())
     }
 
     /// The findings that make the target unhealthy.

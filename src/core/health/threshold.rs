@@ -1,6 +1,6 @@
 //! `above` and `below`: a reading beyond a limit.
 
-use super::hold::RuleMatch;
+use super::RuleMatch;
 use crate::policy::{Condition, Rule, Trigger};
 use crate::signal::{Mono, Unit, Value};
 

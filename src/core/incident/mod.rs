@@ -9,7 +9,7 @@ mod neighbours;
 mod pages;
 mod replica;
 mod shared;
-mod stored;
+mod succession;
 #[cfg(test)]
 pub(crate) mod testing;
 #[cfg(test)]
@@ -34,8 +34,7 @@ pub use id::{TOGETHER, make_id};
 pub use neighbours::Neighbour;
 pub use pages::{Handling, Obstacle, Page, SharedPage};
 pub use replica::Outage;
-pub use shared::{Extent, POLICY_PAGE, SharedOutage};
-pub use stored::{find_start_of_shared_outage, is_young};
+pub use shared::{Extent, POLICY_PAGE, SharedOutage, find_start_of_shared_outage};
 
 const MINUTE: u64 = 60_000;
 /// The longest [`patience`].
@@ -56,32 +55,44 @@ pub const fn patience(role: Role) -> u64 {
 }
 
 /// The outages of one policy.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 pub struct Outages {
     /// Every replica, so that one without a pod is noticed.
     replicas: BTreeMap<String, Option<Box<Outage>>>,
     /// By the end of their keys.
     shared_pages: BTreeMap<String, SharedPage>,
     shared: Option<SharedOutage>,
+    #[serde(skip)]
     neighbours: Vec<Neighbour>,
+    #[serde(skip)]
     standbys: BTreeSet<String>,
     /// Since when no target works.
     idle_since: Option<Mono>,
     /// Since when the policy has no pod.
     empty_since: Option<Mono>,
     /// The number of targets that work, and of replicas that do not.
+    #[serde(skip)]
     working: usize,
+    #[serde(skip)]
     failing: usize,
     has_worked: bool,
     had_pods: bool,
+    /// The replicas whose fault keeps returning.
+    recurring: BTreeSet<String>,
     /// Whether the policy alerts about single targets.
+    #[serde(skip)]
     pages: bool,
     /// The cause of the network's alert, while it has one.
+    #[serde(skip)]
     chain_alert: Option<Cause>,
     /// When it last had one.
+    #[serde(skip)]
     chain_alert_at: Option<Mono>,
+    #[serde(skip)]
     observed_at: Mono,
     /// The incidents without a page that [`Self::take_ended_incidents`] has not returned yet.
+    #[serde(skip)]
     unpaged: BTreeSet<String>,
 }
 
@@ -266,6 +277,7 @@ impl Outages {
         for target in &mut snapshot.targets {
             target.facts.outage = self.describe_for_steps(policy, &target.facts, now.mono);
         }
+        self.follow_recurring_faults(snapshot);
         self.note_useless_restarts(snapshot);
         self.note_missing_conductors(snapshot);
         for (index, diagnosis, effect) in diagnosed_targets {
@@ -273,6 +285,27 @@ impl Outages {
             facts.alerted |= self.chain_covers(&diagnosis);
             (facts.diagnosis, facts.effect) = (Some(diagnosis), effect);
         }
+    }
+
+    pub const fn recurring(&self) -> &BTreeSet<String> {
+        &self.recurring
+    }
+
+    /// A replica stays among them until a day has passed without a repair, so that its alert does not end and begin again.
+    fn follow_recurring_faults(&mut self, snapshot: &PolicySnapshot) {
+        let before = std::mem::take(&mut self.recurring);
+        let recurs = |target: &&TargetSnapshot| {
+            target
+                .recurrence
+                .as_ref()
+                .is_some_and(|of| of.repairs >= crate::snapshot::RECURRING || before.contains(&target.facts.slot))
+        };
+        // During a restart, the replica has no pod.
+        let is_away = |replica: &&String| {
+            !snapshot.results.is_empty() && snapshot.targets.iter().all(|target| target.facts.slot != **replica)
+        };
+        let with_pod = snapshot.targets.iter().filter(recurs).map(|target| &target.facts.slot);
+        self.recurring = with_pod.chain(before.iter().filter(is_away)).cloned().collect();
     }
 
     /// What did not help one replica is not repeated on another that failed with it, for the same cause.
@@ -402,7 +435,7 @@ fn failing_since(target: &TargetSnapshot, symptoms: Option<&Symptoms>, now: Mono
         return now;
     }
     let missing_since = symptoms.and_then(|symptoms| symptoms.missing_work?.since);
-    let lost_since = symptoms.and_then(|symptoms| symptoms.verdict.find_loss_since());
+    let lost_since = symptoms.and_then(|symptoms| symptoms.past.find_loss_since());
     health
         .critical()
         .map(|finding| finding.breach_since)

@@ -12,7 +12,7 @@ const FEWEST: usize = 10;
 const NAMED: usize = 8;
 
 /// A failing node of another policy with the same namespace, network and sinks.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Neighbour {
     policy: String,
     cause: Cause,

@@ -8,10 +8,10 @@ use super::{Extent, LONGEST_PATIENCE, MINUTE, Observations, Outage, Outages, pat
 use crate::{
     cause::Diagnosis,
     health::HealthState,
+    health::PAUSE,
     policy::Policy,
     signal::Mono,
     snapshot::{OutageFacts, PodFacts, PolicySnapshot, TargetFacts, TargetSnapshot},
-    work::PAUSE,
 };
 
 /// A step that is due at the same moment as an alert comes first.
@@ -25,8 +25,9 @@ const CHANGE_OF_LEADER: u64 = 40_000;
 const TAKES_OVER_WITHIN: u64 = 3 * MINUTE;
 
 /// What a person has about an outage. Nothing else sends or ends a page about a replica.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Page {
+    #[default]
     NotDue,
     /// Only a notice: it makes progress, and another pod does its work.
     Notice,
@@ -68,7 +69,7 @@ pub struct Obstacle {
 }
 
 /// A page about several replicas.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SharedPage {
     pub since: Mono,
     pub incident: String,

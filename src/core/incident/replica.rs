@@ -8,11 +8,11 @@ use super::{
 };
 use crate::{
     cause::{Cause, Diagnosis, Effect},
+    health::PAUSE,
     incident::Case,
     pod::Place,
     signal::{HeadHistory, Mono, Progress},
     snapshot::{Start, SyncFacts},
-    work::{Loss, PAUSE},
 };
 
 /// An outage is over when the replica has worked for this long without interruption.
@@ -24,7 +24,11 @@ const REPAIR_DUE_WITHIN: u64 = 6 * MINUTE;
 /// Kubernetes does not show whether an init container gets on. It counts as progress for this long.
 const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+/// It is stored as it is, without what the next review finds again, and without the words of a log.
+#[serde_with::skip_serializing_none]
+#[serde_with::apply(bool => #[serde(default, skip_serializing_if = "std::ops::Not::not")])]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
 #[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct Outage {
     /// The id of its incident.
@@ -37,8 +41,10 @@ pub struct Outage {
     /// The diagnosis that explains most; `current` may be that of a replacement that starts.
     pub diagnosis: Diagnosis,
     pub current: Diagnosis,
+    #[serde(default)]
     pub effect: Effect,
     /// From the log of its pod, or of the one before.
+    #[serde(skip)]
     pub quote: Option<crate::signal::log::Quote>,
     /// Whether it is a full node to which Services still send the requests of clients.
     pub gets_requests: bool,
@@ -61,6 +67,7 @@ pub struct Outage {
     /// The uid of its pod, if that has outages again and again.
     pub(super) repetition: Option<(String, Repetition)>,
     /// The Kubernetes node of a pod that does not answer.
+    #[serde(skip)]
     pub(super) silent_on: Option<String>,
     pub(super) absent_since: Option<Mono>,
     /// Whether it had no pod during a repair, so that it was not scaled away.
@@ -68,10 +75,11 @@ pub struct Outage {
     /// Whether an earlier leader has begun it.
     pub(super) is_resumed: bool,
     /// The uid and the restarts of its pod before a long time in which no leader may have watched it.
+    #[serde(skip)]
     pub(super) last_seen_run: Option<(String, u64)>,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) enum State {
     Working,
     Failing,
@@ -81,7 +89,7 @@ pub(super) enum State {
     Missing,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(super) enum Repetition {
     Crashes,
     /// The outages of one pod add up to more than a single one may last.
@@ -142,7 +150,7 @@ impl Outage {
     pub(super) fn ends_at(&self) -> Option<Mono> {
         let recovery = match self.repetition {
             Some(_) => RECOVERY_FROM_REPEATS,
-            None if self.is_unreliable => crate::work::RECOVERY,
+            None if self.is_unreliable => crate::health::RECOVERY,
             None => RECOVERY,
         };
         self.recovers().then(|| self.state_since.plus(recovery))
@@ -270,14 +278,15 @@ impl Outage {
     }
 
     fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
-        let (verdict, policy, facts, now) =
-            (&case.symptoms.verdict, case.policy, &case.target.facts, case.now.mono);
+        let (verdict, policy, facts, now) = (&case.symptoms.past, case.policy, &case.target.facts, case.now.mono);
         self.is_unreliable = verdict.is_unreliable() || (self.is_unreliable && self.is_paged());
         // Without a reference, a stall shows only after a minute, and each would else count as a pause.
-        if let Some(stall) = verdict.of(Loss::Blocks).filter(|stall| !stall.is_proven && !self.is_paged()) {
+        if let Some(stall) =
+            verdict.fault(crate::signal::Signal::Head).filter(|stall| !stall.is_proven && !self.is_paged())
+        {
             self.since = self.since.min(stall.since);
         }
-        self.has_lost_enough = case.symptoms.pod.terminating || verdict.is_worth_a_page;
+        self.has_lost_enough = case.symptoms.pod.terminating || verdict.is_worth_a_page(now);
         // The minute lets the log be read, which may name the cause.
         if let Some(first) = find_crash_loop(case)
             .filter(|first| now.since(*first) >= MINUTE || (diagnosis.lasting && self.quote.is_some()))
@@ -288,10 +297,10 @@ impl Outage {
                 || now.since(first) >= REPAIR_DUE_WITHIN;
             self.crashes_in_vain = facts.dependency.is_none()
                 && !policy.escalation.may_end_crashes(!is_ruled_out || !facts.triggers.is_empty());
-            if first.after(case.symptoms.history.sum_downtime(first, now)).plus(PAUSE) < now {
+            if first.after(case.symptoms.past.sum_downtime(first, now)).plus(PAUSE) < now {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }
-        } else if self.repetition.is_none() && verdict.keeps_relapsing {
+        } else if self.repetition.is_none() && verdict.keeps_relapsing(now) {
             self.repetition = Some((facts.uid.clone(), Repetition::Failures));
         }
     }

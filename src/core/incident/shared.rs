@@ -2,14 +2,16 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
+use mainstay_resources::{Time, policy::NodeHealthPolicyStatus, reported::ConditionType};
+
 use super::{MINUTE, Outage, Outages, is_replaced, patience};
 use crate::{
     cause::{Cause, Diagnosis, PodKind},
     health::HealthState,
+    health::PAUSE,
     policy::Policy,
     signal::Mono,
     snapshot::PolicySnapshot,
-    work::PAUSE,
 };
 
 /// Unless all targets are unhealthy, none must have worked for this long: replicas may compact their data at the same
@@ -22,7 +24,7 @@ const NAMED: usize = 4;
 /// The end of the key of its page, as in every release.
 pub const POLICY_PAGE: &str = "TelemetryLost";
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Extent {
     /// The policy had pods, and has none.
     NoPods,
@@ -30,7 +32,7 @@ pub enum Extent {
     Many,
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct SharedOutage {
     pub extent: Extent,
     /// The end of the key of its page.
@@ -42,20 +44,6 @@ pub struct SharedOutage {
     pub text: String,
     pub advice: String,
     depth: u8,
-}
-
-impl SharedOutage {
-    pub(super) fn resumed(since: Mono) -> Self {
-        Self {
-            extent: Extent::All,
-            page: POLICY_PAGE.into(),
-            since,
-            cause: Cause::Unknown,
-            text: String::new(),
-            advice: String::new(),
-            depth: 0,
-        }
-    }
 }
 
 impl Outages {
@@ -164,4 +152,12 @@ impl Outages {
         let lines: Vec<_> = causes.iter().take(NAMED).map(line).collect();
         Some((causes.first()?[0].diagnosis.clone(), lines.join("\n")))
     }
+}
+
+/// The start of the alert about a whole policy. Earlier versions have no condition `Down`, and sent it while `TelemetryLost`
+/// was true.
+pub fn find_start_of_shared_outage(status: &NodeHealthPolicyStatus) -> Option<&Time> {
+    let find = |kind: ConditionType| kind.find(&status.conditions);
+    let condition = find(ConditionType::Down).or_else(|| find(ConditionType::TelemetryLost))?;
+    (condition.status == "True").then_some(&condition.last_transition_time)
 }

@@ -89,6 +89,29 @@ pub struct Owner {
 }
 
 impl PodView {
+    /// The place that it fills. A pod without a controller has only its name.
+    pub fn replica_name(&self) -> Cow<'_, str> {
+        self.slot().unwrap_or(Cow::Borrowed(&self.name))
+    }
+
+    pub fn key(&self) -> crate::policy::Key {
+        crate::policy::Key { namespace: self.namespace.clone(), name: self.name.clone() }
+    }
+
+    pub fn is_in_crash_loop(&self) -> bool {
+        self.waiting_reason == "CrashLoopBackOff"
+    }
+
+    pub fn health(&self) -> crate::signal::kubernetes::PodHealth {
+        crate::signal::kubernetes::PodHealth {
+            ready: self.ready,
+            restarts: self.restarts,
+            waiting_reason: self.waiting_reason.clone(),
+            last_exit: self.last_exit.clone(),
+            fatal: self.fatal_exit,
+        }
+    }
+
     /// Whether an init container runs, for example to download a snapshot.
     pub fn initialises(&self) -> bool {
         self.waiting_reason == "PodInitializing" && !self.terminating

@@ -4,9 +4,9 @@
 
 use std::collections::VecDeque;
 
-use mainstay_resources::policy::{StoredHead, StoredLag};
+use serde::{Deserialize, Serialize};
 
-use super::{LastKnown, Mono, Times};
+use super::{LastKnown, Mono};
 
 const MINUTE: u64 = 60_000;
 /// The lag is noted once a minute, and compared with that of this long ago. Between two polls it is mostly noise.
@@ -21,7 +21,7 @@ pub fn slow_block(block_time: u64) -> u64 {
     block_time.saturating_mul(10).max(MINUTE)
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub enum Progress {
     /// No other head was known to compare with.
     #[default]
@@ -38,7 +38,9 @@ pub enum Progress {
     },
 }
 
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 pub struct HeadHistory {
     /// The lags since it fell behind, oldest first.
     lags: VecDeque<Lag>,
@@ -49,17 +51,20 @@ pub struct HeadHistory {
     losing_from: u64,
     /// Since when the network has had a block that the node still lacks.
     overtaken_at: Option<Mono>,
+    #[serde(skip)]
     stands: bool,
     /// Since when its blocks have been old when it got them.
     far_behind_since: Option<Mono>,
     /// The head of `last`.
     height: u64,
+    #[serde(skip)]
     resumed_at: Mono,
     /// Whether blocks come at random or on demand.
+    #[serde(skip)]
     pub is_irregular: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 struct Lag {
     blocks: u64,
     at: Mono,
@@ -144,39 +149,11 @@ impl HeadHistory {
         self.last.filter(|_| self.height == height).map(|last| last.at)
     }
 
-    /// `None` while it keeps up.
-    pub fn store(&self, times: Times) -> Option<StoredHead> {
-        let last = self.last.filter(|_| self.trend != Progress::InStep || self.overtaken_at.is_some())?;
-        let store = |lag: &Lag| StoredLag { blocks: lag.blocks.cast_signed(), at: times.store(lag.at) };
-        let loses_since = if let Progress::Loses { since } = self.trend { Some(since) } else { None };
-        Some(StoredHead {
-            height: self.height.cast_signed(),
-            last: store(&last),
-            lags: self.lags.iter().map(store).collect(),
-            loses_from: loses_since.map(|at| store(&Lag { blocks: self.losing_from, at })),
-            overtaken_at: self.overtaken_at.map(|at| times.store(at)),
-            far_behind_since: self.far_behind_since.map(|at| times.store(at)),
-        })
-    }
-
-    pub fn load(stored: &StoredHead, times: Times, now: Mono) -> Self {
-        let load = |lag: &StoredLag| Lag { blocks: lag.blocks.unsigned_abs(), at: times.load(lag.at) };
-        let loses_from = stored.loses_from.as_ref().map(load);
-        Self {
-            lags: stored.lags.iter().map(load).collect(),
-            last: Some(load(&stored.last)),
-            trend: match loses_from {
-                Some(lag) => Progress::Loses { since: lag.at },
-                None if stored.lags.is_empty() => Progress::InStep,
-                None => Progress::Gains,
-            },
-            losing_from: loses_from.map_or(0, |lag| lag.blocks),
-            overtaken_at: stored.overtaken_at.map(|at| times.load(at)),
-            far_behind_since: stored.far_behind_since.map(|at| times.load(at)),
-            height: stored.height.unsigned_abs(),
-            resumed_at: now,
-            ..Self::default()
-        }
+    /// As an earlier process has stored it. One that kept up has nothing to continue.
+    #[must_use]
+    pub fn resume(self, now: Mono) -> Self {
+        let kept_up = self.trend == Progress::InStep && self.overtaken_at.is_none();
+        if kept_up || self.last.is_none() { Self::default() } else { Self { resumed_at: now, ..self } }
     }
 
     /// Whether it has all blocks of a chain whose next one may take long.

@@ -13,18 +13,24 @@ const HEADS_APART: u64 = 100;
 ///
 /// Sources are ranked in the order in which the policy names them. The first one that provides a signal counts; another one
 /// that contradicts it makes the signal unknown.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
 pub struct LatestValues {
     /// Sorted by signal, then by rank.
+    #[serde(skip)]
     records: Vec<Record>,
     /// The custom signals that have had a record.
+    #[serde(skip)]
     custom: Box<[Signal]>,
     /// See [`super::Reported::subjects`]. Not in the records, because few targets have any.
+    #[serde(skip)]
     subjects: Vec<(Signal, String)>,
     /// See [`super::Reported::balances`].
+    #[serde(skip)]
     pub balances: Box<[(String, i64)]>,
     pub heads: HeadHistory,
     /// What shows that the newest failed poll is the target's fault, other than a successful probe elsewhere.
+    #[serde(skip)]
     pub fault: Option<Fault>,
 }
 

@@ -27,4 +27,4 @@ pub use reported::{
     AppState, Block, CounterReading, Hash, Identity, Position, QuorumReport, Reported, ShortHash, Upgrade,
 };
 pub use sample::{Poll, Reading, Sample, Timeout, Unknown, Value};
-pub use time::{Mono, Now, Server, Times, Wall};
+pub use time::{Mono, Now, Server, Wall};

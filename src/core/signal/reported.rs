@@ -46,7 +46,8 @@ pub struct Reported {
 }
 
 /// Each part is `None` if it is not on the page.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct CounterReading {
     /// It changes with each signature.
     pub count: Option<u64>,

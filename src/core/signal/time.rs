@@ -1,14 +1,14 @@
 //! Three clocks with a type each: rules use the monotonic clock, the journal shows wall time, budgets and concurrency locks
 //! use the API server's time.
 
-use std::time::Duration;
+use std::{cell::Cell, time::Duration};
 
 use jiff::Timestamp;
 use mainstay_resources::Time;
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// Milliseconds of this process's monotonic clock.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+/// Milliseconds of this process's monotonic clock. 0 stands for never.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Mono(pub u64);
 
 /// Milliseconds since the Unix epoch by this machine's clock. For display only.
@@ -101,6 +101,11 @@ impl Now {
         Mono(self.mono.0.saturating_sub(u64::try_from(self.wall.0.saturating_sub(at.0)).unwrap_or(0)))
     }
 
+    /// The instant of a past time of the API server.
+    pub const fn mono_at(&self, at: Server) -> Mono {
+        Mono(self.mono.0.saturating_sub(self.server.since(at)))
+    }
+
     /// The wall time of a monotonic instant, by the current difference between the two clocks.
     pub fn wall_of(&self, at: Mono) -> Wall {
         let back = i64::try_from(self.mono.since(at)).unwrap_or(i64::MAX);
@@ -109,25 +114,39 @@ impl Now {
     }
 }
 
-/// Converts instants to and from what a status stores: the milliseconds before it was written, by the API server's clock.
-#[derive(Clone, Copy, Debug)]
-pub struct Times {
-    pub written_at: Mono,
+thread_local! {
+    /// Set while [`Mono::as_origin`] runs.
+    static ORIGIN: Cell<Option<Mono>> = const { Cell::new(None) };
 }
 
-impl Times {
-    /// For a status that was written at this time. One of a wrong clock counts as written just now.
-    pub fn of(written_at: Server, now: Now) -> Self {
-        // Times before this process's clock began would all be the same.
-        let age = now.server.since(written_at).min(now.mono.0 / 2);
-        Self { written_at: Mono(now.mono.0 - age) }
-    }
+/// What is stored for `Mono(0)`.
+const NEVER: i64 = -1;
 
-    pub fn store(self, at: Mono) -> i64 {
-        self.written_at.since(at).cast_signed()
+impl Mono {
+    /// Runs a serialisation in which each instant is the milliseconds before this one. Any state thereby outlasts the process as it
+    /// is, on a machine with any clock, and no stored time can be in the future.
+    pub fn as_origin<T>(self, serialise: impl FnOnce() -> T) -> T {
+        let before = ORIGIN.replace(Some(self));
+        let result = serialise();
+        ORIGIN.set(before);
+        result
     }
+}
 
-    pub fn load(self, before: i64) -> Mono {
-        Mono(self.written_at.0.saturating_sub(before.max(0).unsigned_abs()))
+impl Serialize for Mono {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match ORIGIN.get() {
+            None => self.0.serialize(serializer),
+            Some(_) if self.0 == 0 => NEVER.serialize(serializer),
+            Some(origin) => origin.since(*self).serialize(serializer),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for Mono {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let Some(origin) = ORIGIN.get() else { return u64::deserialize(deserializer).map(Self) };
+        let age = i64::deserialize(deserializer)?;
+        Ok(Self(if age == NEVER { 0 } else { origin.0.saturating_sub(age.max(0).unsigned_abs()).max(1) }))
     }
 }

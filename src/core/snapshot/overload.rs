@@ -1,12 +1,7 @@
 //! Whether the pods of a policy have more requests than they can serve. In one pod alone, that looks like a hang.
 
 use super::{PodFacts, PolicySnapshot, TargetSnapshot};
-use crate::{
-    health::HealthState,
-    pod::Place,
-    signal::Mono,
-    work::{PAUSE, RECOVERY},
-};
+use crate::{health::HealthState, health::PAUSE, health::RECOVERY, pod::Place, signal::Mono};
 
 impl PolicySnapshot {
     /// Load is spread over the pods that serve, so hardly any is spared, and a pod without load recovers.

@@ -6,7 +6,7 @@ use mainstay_core::policy::{
     ChainKind, Policy, Source, SourceKind, preset, required_healthy,
     words::{duration, sentence},
 };
-use mainstay_core::work::{LONGEST_WAIT, RestartFacts};
+use mainstay_core::replica::{LONGEST_WAIT, RestartFacts};
 use mainstay_resources::{
     HealthyShare, NodeHealthPolicy,
     policy::{Mode, Role, Severity},
@@ -163,7 +163,10 @@ impl Page {
         let packets = (
             has_rule("preset/undelivered", written.packet_wait)
                 && mainstay_core::policy::reads_ibc(&policy.sources),
-            format!("a packet that is late on its chains: after {} s", mainstay_core::work::PACKET_WAIT.as_secs()),
+            format!(
+                "a packet that is late on its chains: after {} s",
+                mainstay_core::replica::PACKET_WAIT.as_secs()
+            ),
             "a clearing has had its time by then",
         );
         for (_, text, why) in [hang, attestations, events, packets].into_iter().filter(|(applies, ..)| *applies) {

@@ -15,7 +15,7 @@ use mainstay_core::{
 };
 use mainstay_net::Client;
 use mainstay_resources::{
-    FailoverGroup, FailoverMember, Network, NodeHealthPolicy, UpgradeStatus,
+    FailoverGroup, FailoverMember, Network, UpgradeStatus,
     policy::NodeHealthPolicyStatus,
     reported::{ConditionType, GroupPhase},
 };
@@ -195,7 +195,7 @@ fn sync(ctx: &Arc<Context>, probes: &mut Probes, stop: &CancellationToken) {
     let (wanted, policies, touched) = {
         let mut fleet = ctx.fleet();
         let wanted = fleet.sync(networks.clone(), policies, pods, seen_at, now);
-        stored.iter().filter_map(|policy| key_if_answered(policy)).for_each(|key| fleet.note_earlier_answer(&key));
+
         for policy in &stored {
             let empty = NodeHealthPolicyStatus::default();
             fleet.resume_policy(&key_of(&policy.metadata), policy.status.as_ref().unwrap_or(&empty), ctx.now());
@@ -277,13 +277,6 @@ fn read_block_time(network: &Network) -> Option<u64> {
 
 fn read_upgrade(status: &UpgradeStatus) -> Upgrade {
     Upgrade { name: status.name.clone(), height: status.height.unsigned_abs(), halts: !status.without_halt }
-}
-
-/// The key of a policy whose status shows that a pod has answered on today's ports. That outlasts a restart of Mainstay.
-fn key_if_answered(policy: &NodeHealthPolicy) -> Option<Key> {
-    let meta = &policy.metadata;
-    let status = policy.status.as_ref().filter(|status| status.observed_generation == meta.generation)?;
-    status.answered_before.then(|| key_of(meta))
 }
 
 impl Probes {

@@ -62,7 +62,7 @@ pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     let object = ctx.reports.complete_policy(&key, object);
     // The first reconcile of a process may come before its sync has seen the status.
     ctx.fleet().resume_policy(&key, &object.status.clone().unwrap_or_default(), now);
-    if ctx.fleet().find_end_of_resumption(&key, now.mono).is_some() {
+    if ctx.fleet().is_resuming(&key, now.mono) {
         return Some(SOON / 2);
     }
     let Some(mut snapshot) = ctx.snapshot(&key, now) else {

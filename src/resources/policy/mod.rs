@@ -2,13 +2,13 @@
 
 mod forecast;
 mod guard;
-mod history;
 mod needs;
 mod releases;
 mod remediation;
 mod repairs;
 mod rules;
 mod signals;
+mod state;
 mod status;
 mod telemetry;
 
@@ -20,16 +20,13 @@ use serde_with::skip_serializing_none;
 
 pub use forecast::{Anomalies, Forecast, Level};
 pub use guard::{Approvals, Budget, DutyGuard, Guard, ProgressGuard, QuorumGuard, Schedule, Storm, Window};
-pub use history::{
-    LatePacket, PolicyHistory, StoredAge, StoredBreach, StoredCounter, StoredHead, StoredKey, StoredLag,
-    StoredLosses, StoredOutage, StoredPod, StoredReplica,
-};
 pub use needs::{Matching, Need};
 pub use releases::{Rollout, Upgrade};
 pub use remediation::*;
 pub use repairs::{DataSource, Grow, LogLine, Memory, Move, Resync, ResyncCause, SnapshotSource};
 pub use rules::{Absent, Breaching, Clear, Diverged, HealthRule, Severity, Stalled};
 pub use signals::{Combine, PRESET_RULES, SIGNAL_NAMES, SignalName, SignalSource, TIME_SIGNALS, ValueUnit};
+pub use state::{LatePacket, PolicyState};
 pub use status::{
     Counts, ExpectedDuty, FormerImage, HeldGuard, LearnedPort, LostTime, NodeHealthPolicyStatus, OutageStatus,
     Protection, ReplicaRecord, RestartWait, TargetStatus,

@@ -1,6 +1,5 @@
-//! Status of a policy. It is for display, except for what a new process cannot observe again: `history`, `answeredBefore`,
-//! `learnedPorts`, `signers`, `expectedDuties`, `replicas`, `formerImages`, the conditions, and the `cause` and
-//! `stoppedSequencer` of its targets.
+//! Status of a policy. It is for display, except for what a new process cannot observe again: `state`, `learnedPorts`, `signers`,
+//! `expectedDuties`, `replicas` and the ages of the conditions.
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{Condition, Time};
 use kube::KubeSchema;
@@ -48,7 +47,11 @@ pub struct NodeHealthPolicyStatus {
     pub former_images: Vec<FormerImage>,
     /// What Mainstay remembers across its restarts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub history: Option<super::PolicyHistory>,
+    pub state: Option<super::PolicyState>,
+    /// What release 0.5.0 remembered. It is read once, and replaced by `state`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "crate::failover::any_object")]
+    pub history: Option<serde_json::Value>,
     /// `Ready`, `Healthy`, `Acting`, `Down`, `Limited`, `TelemetryLost`, `Paused`, `Conflict`, `StormActive`, `SinksReady`,
     /// `Invalid`, `DiskWatched`; while they are true, `PortMismatch`, `RepairBlocked`, `AheadOfTemplate`,
     /// `VolumesLeft`, `RunningOut`, `Recurring`, `Forecast` and `Anomalous`.

@@ -6,8 +6,9 @@ use axum::Router;
 use http::{HeaderMap, StatusCode, Uri};
 use mainstay_core::{
     chain::NetworkView,
-    health::{HealthState, TargetState},
+    health::HealthState,
     policy::validate,
+    replica::Replica,
     signal::{Mono, Signal, Unknown, Value, Wall},
 };
 use mainstay_net::{Clock, SystemClock};
@@ -165,10 +166,10 @@ async fn health_at(url: &str, headers: &serde_json::Value) -> Vec<HealthState> {
     let store = Prometheus::new(client(), server.url.as_str(), server.access.headers().unwrap());
     let polls = store.ask(&query, &["good", "bad", "old", "absent"].map(String::from), &Stopped).await;
     let health = polls.iter().map(|(_, poll)| {
-        let mut target = TargetState::new(&policy, Mono(0));
-        target.file(poll, 0, stale_after);
+        let mut target = Replica::new(&policy, Mono(0));
+        target.values.file(poll, 0, stale_after);
         target.evaluate(&NetworkView::default(), Stopped.mono());
-        target.health().kind
+        target.health.kind
     });
     health.collect()
 }

@@ -1,21 +1,13 @@
 //! tmkms has no port, and stays ready when it hangs. Its validator shows that: the RPC answers, and consensus does not
 //! (`CometBFT` 0.38.25 asks its signer 50 times while it holds that lock).
 
-use mainstay_resources::{policy::Role, reported::Cause};
+use mainstay_resources::reported::Cause;
 
 use super::{Finding, Link, Member, PAUSE, Partners};
-use crate::{fleet::TargetEntry, policy::Policy, signal::Signal};
-
-pub(in crate::fleet) const UNANSWERED: &str = "its validator misses blocks while it waits for a signature";
+use crate::{fleet::Replica, signal::Signal};
 
 /// Milliseconds. Longer than most compactions, and shorter than the time after which the validator would be restarted.
 const WAITS_FOR: u64 = 2 * PAUSE;
-
-impl Policy {
-    pub(in crate::fleet) fn has_signers_without_source(&self) -> bool {
-        self.role == Role::Signer && self.sources.is_empty()
-    }
-}
 
 impl crate::fleet::Fleet {
     /// Whether its validator is all that Mainstay sees of the chain, so that a hung signer looks like a halt.
@@ -29,9 +21,9 @@ impl crate::fleet::Fleet {
 
 impl Partners<'_> {
     /// Consensus may also be stuck by itself. So a signer that has started since is not blamed, and the validator is next.
-    pub fn is_awaited_signer(&self, signer: &TargetEntry) -> bool {
+    pub fn is_awaited_signer(&self, signer: &Replica) -> bool {
         let waits = |validator: &Member<'_>| {
-            let state = &validator.target.state;
+            let state = validator.target;
             // Without other nodes or references in reach there are no commits, and only its head shows it.
             let has_lasted = |finding: &Finding| {
                 let least = match finding.signal {
@@ -43,12 +35,12 @@ impl Partners<'_> {
             };
             let stands_alone = self.signs_for_lone_node
                 && state
-                    .latest_values
+                    .values
                     .last_rise(Signal::Head)
                     .is_some_and(|at| signer.known_since < at && self.now.mono.since(at) >= 2 * WAITS_FOR);
-            (stands_alone || state.health().critical().any(|finding| !finding.clearing && has_lasted(finding)))
+            (stands_alone || state.health.critical().any(|finding| !finding.clearing && has_lasted(finding)))
                 && validator.answers(self.now.mono)
-                && (state.latest_values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
+                && (state.values.last_known(Signal::SignerAnswers).any(|answers| answers.micros == 0)
                     || validator.target.logged_cause().is_some_and(|logged| logged.cause == Cause::Partner))
         };
         let mut links = self.links.iter().filter(|link| link.is_reverse);
@@ -64,7 +56,6 @@ impl Partners<'_> {
         self.entry.policy.has_signers_without_source()
             && !signer.pod.details.setup.is_cosigner
             && links.any(is_awaited)
-            && validators
-                .all(|validator| waits(&validator) || validator.target.state.health().critical().next().is_some())
+            && validators.all(|validator| waits(&validator) || validator.target.health.critical().next().is_some())
     }
 }

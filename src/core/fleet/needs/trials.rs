@@ -10,7 +10,7 @@ use mainstay_resources::{
 use super::{Link, Member, PAUSE, Partners, RECOVERS_WITHIN};
 use crate::{
     cause::Cause,
-    fleet::{Fleet, TargetEntry, slot_of},
+    fleet::{Fleet, Replica},
     health::HealthState,
     plan::steps::acted_at,
     pod::{Place, PodView},
@@ -28,14 +28,9 @@ const MOST_TRIALS: usize = 3;
 impl<'a> Partners<'a> {
     /// A client that answers and does no work, although it was restarted after `since`, and when that restart failed. A dead
     /// connection shows no error.
-    fn find_idle_client(
-        &self,
-        needed: &TargetEntry,
-        link: &Link<'a>,
-        since: Server,
-    ) -> Option<(Member<'a>, Server)> {
+    fn find_idle_client(&self, needed: &Replica, link: &Link<'a>, since: Server) -> Option<(Member<'a>, Server)> {
         link.partners_of(needed).into_iter().find_map(|client| {
-            let health = client.target.state.health();
+            let health = &client.target.health;
             let is_idle = health.firing().any(|finding| !finding.clearing)
                 && client.answers(self.now.mono)
                 && !health.quarantined()
@@ -48,9 +43,9 @@ impl<'a> Partners<'a> {
 
     /// Whether it is the turn of this pod among those that the client uses. They are tried one at a time, and after each the
     /// client has the time to show that it works.
-    fn is_next(&self, needed: &TargetEntry, link: &Link<'a>, client: Member<'a>, failed_at: Server) -> bool {
+    fn is_next(&self, needed: &Replica, link: &Link<'a>, client: Member<'a>, failed_at: Server) -> bool {
         let used = self.entry.targets.values().filter(|other| client.target.pod.uses(&other.pod, link.matching));
-        let (tried, untried): (Vec<&TargetEntry>, Vec<_>) =
+        let (tried, untried): (Vec<&Replica>, Vec<_>) =
             used.map(AsRef::as_ref).partition(|other| other.pod.running_since.is_none_or(|at| at >= failed_at));
         // Of several signers, each may be the member of a threshold.
         if tried.len() >= MOST_TRIALS
@@ -60,9 +55,9 @@ impl<'a> Partners<'a> {
         }
         let shows_within =
             if client.entry.policy.counts_attestations() { two_epochs(0) } else { 2 * RECOVERS_WITHIN };
-        let is_settled = |other: &&TargetEntry| {
+        let is_settled = |other: &&Replica| {
             !other.pod.terminating
-                && other.state.health().kind == HealthState::Healthy
+                && other.health.kind == HealthState::Healthy
                 && other.pod.running_since.is_some_and(|at| self.now.server.since(at) >= shows_within)
         };
         let last_start = tried.iter().filter_map(|other| other.pod.running_since).max();
@@ -75,7 +70,7 @@ impl<'a> Partners<'a> {
     }
 
     /// Why a pod is suspected, if a client of it is idle and it is its turn.
-    fn suspect(&self, needed: &TargetEntry, link: &Link<'a>, since: Server) -> Option<String> {
+    fn suspect(&self, needed: &Replica, link: &Link<'a>, since: Server) -> Option<String> {
         let (client, failed_at) = self.find_idle_client(needed, link, since)?;
         // A switch of the upstream makes no new pod.
         let is_due = if link.matching == Matching::Serving {
@@ -87,17 +82,16 @@ impl<'a> Partners<'a> {
         is_due.then(|| format!("{name}, which needs it, does not work, and its own restart has not helped"))
     }
 
-    pub(super) fn serves_a_working_client(&self, needed: &TargetEntry) -> bool {
+    pub(super) fn serves_a_working_client(&self, needed: &Replica) -> bool {
         let mut clients =
             self.links.iter().filter(|link| link.is_reverse).flat_map(|link| link.partners_of(needed));
         clients.any(|client| !client.is_failing())
     }
 
     /// Why a pod gets one restart for its client.
-    pub(super) fn find_trial(&self, needed: &TargetEntry, link: &Link<'a>) -> Option<String> {
+    pub(super) fn find_trial(&self, needed: &Replica, link: &Link<'a>) -> Option<String> {
         let (policy, pod) = (&self.entry.policy, &needed.pod);
-        let is_spare =
-            |other: &TargetEntry| other.pod.uid != pod.uid && other.state.health().kind == HealthState::Healthy;
+        let is_spare = |other: &Replica| other.pod.uid != pod.uid && other.health.kind == HealthState::Healthy;
         let has_spare = || self.entry.targets.values().any(|other| is_spare(other));
         let may_be_tried = match link.matching {
             _ if link.other.policy.drives(policy) => false,
@@ -118,7 +112,7 @@ impl<'a> Partners<'a> {
     }
 
     /// The client may get further restarts, and each would call for another trial. One that has helped may be repeated.
-    fn was_tried(&self, needed: &TargetEntry, link: &Link<'a>) -> bool {
+    fn was_tried(&self, needed: &Replica, link: &Link<'a>) -> bool {
         let last = crate::fleet::releases::find_last_taken(self.journal, (self.entry, needed), |step| {
             step.spec.action.restart.is_some() && step.phase().is_final()
         });
@@ -126,7 +120,7 @@ impl<'a> Partners<'a> {
             return false;
         };
         let has_helped = |client: Member<'_>| {
-            let (policy, replica) = (&client.entry.policy, slot_of(&client.target.pod));
+            let (policy, replica) = (&client.entry.policy, client.target.name.as_str());
             let unnoticed = if policy.counts_attestations() { two_epochs(0) } else { 0 };
             let later = self.journal.iter().filter(|step| {
                 step.serves(&policy.id) && step.spec.target.slot == replica && acted_at(step) > Some(tried_at)
@@ -138,7 +132,7 @@ impl<'a> Partners<'a> {
     }
 
     /// Why another node should be the upstream, although this one looks well.
-    pub fn find_reason_to_switch(&self, upstream: &TargetEntry) -> Option<String> {
+    pub fn find_reason_to_switch(&self, upstream: &Replica) -> Option<String> {
         let since = upstream.pod.serving_since.filter(|_| upstream.pod.is_serving())?;
         let mut links = self.links.iter().filter(|link| link.is_reverse && link.matching == Matching::Serving);
         let reason = links.find_map(|link| {
@@ -157,30 +151,26 @@ impl<'a> Partners<'a> {
 
     /// The execution client that has come back with fewer blocks than this op-node has, and gets none. op-node 1.16.11 goes
     /// on offering the block after its own head, and looks for a common one only when it starts.
-    pub fn find_rewound_partner(&self, target: &TargetEntry) -> Option<&'a TargetEntry> {
+    pub fn find_rewound_partner(&self, target: &Replica) -> Option<&'a Replica> {
         let execution = self.find_partner_below(target)?;
         let started = |member: Member<'_>| member.entry.policy.node_container(&member.target.pod)?.running_since;
         (started(execution)? > started(Member { entry: self.entry, target })?).then_some(execution.target)
     }
 
     /// The execution client of this op-node, if both stand and its head is the lower one.
-    fn find_partner_below(&self, target: &TargetEntry) -> Option<Member<'a>> {
+    fn find_partner_below(&self, target: &Replica) -> Option<Member<'a>> {
         let policy = &self.entry.policy;
         let link = self
             .links
             .iter()
             .find(|link| policy.network == link.other.policy.network && policy.drives(&link.other.policy))?;
 
-        let head = |node: &TargetEntry| {
-            node.state
-                .latest_values
-                .last_known(Signal::Head)
-                .next()
-                .filter(|head| head.until.since(head.since) >= 2 * PAUSE)
+        let head = |node: &Replica| {
+            node.values.last_known(Signal::Head).next().filter(|head| head.until.since(head.since) >= 2 * PAUSE)
         };
         let own_head = head(target)?;
         let [execution] = link.partners_of(target)[..] else { return None };
-        let syncs = execution.target.state.latest_values.read(Signal::Syncing, self.now.mono).whole() == Some(1);
+        let syncs = execution.target.values.read(Signal::Syncing, self.now.mono).whole() == Some(1);
         let is_below = head(execution.target)?.micros < own_head.micros;
         (is_below && execution.answers(self.now.mono) && !syncs).then_some(execution)
     }
@@ -203,7 +193,6 @@ impl Fleet {
             && entry.policy.limits.pause.is_empty()
             && crate::policy::closed(&entry.policy.limits.windows, now.server.0).is_none()
             && !target.pod.ignored;
-        (may_restart && !target.state.health().quarantined())
-            .then(|| (Arc::clone(&entry.policy), Arc::clone(&target.pod)))
+        (may_restart && !target.health.quarantined()).then(|| (Arc::clone(&entry.policy), Arc::clone(&target.pod)))
     }
 }

@@ -1,14 +1,14 @@
 //! Gives the counters of a validator or a signer the meaning that commits have elsewhere.
 
-use mainstay_resources::policy::StoredCounter;
-
 use super::{LONGEST_BLOCK, NewestCommit, Signatures, missed_for};
 use crate::{
     cause::Cause,
-    fleet::{Fleet, TargetEntry, TargetKey, slot_of},
+    fleet::{Fleet, Replica, TargetKey},
     policy::WorkMetrics,
+    replica::roles::Circumstances,
+    replica::roles::Counters,
+    replica::roles::MissingWork,
     signal::{Mono, Poll, QuorumReport, Signal},
-    work::{Circumstances, Counters, MissingWork},
 };
 
 /// A single failed poll does not end what the counters have shown (milliseconds).
@@ -23,18 +23,24 @@ const IDLE_QUORUM: MissingWork = MissingWork::new(
     "no member of its quorum has signed, although the chain moves: no node may ask them",
 );
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(default)]
 pub(in crate::fleet) struct CountedKey {
     pub(super) counters: Counters,
     /// The uid of its pod, and the restarts of that.
     process: (String, u64),
     /// At the last poll.
+    #[serde(skip)]
     pub has_answered: bool,
     /// Whether its pause is an ordinary one.
+    #[serde(skip)]
     pub signs: bool,
     /// Whether it has had more than that while other members signed. Without a quorum, the counters of sound members stand too.
+    #[serde(skip)]
     pub is_idle_alone: bool,
+    #[serde(skip)]
     others_sign_since: Option<Mono>,
+    #[serde(skip)]
     pub quorum: Option<Box<QuorumReport>>,
 }
 
@@ -49,26 +55,13 @@ impl CountedKey {
 }
 
 impl Signatures {
-    pub(in crate::fleet) fn find_counted(&self, target: &TargetEntry) -> Option<&CountedKey> {
+    pub(in crate::fleet) fn find_counted(&self, target: &Replica) -> Option<&CountedKey> {
         self.keys.first_key_value()?;
-        self.keys.get(&*slot_of(&target.pod))?.counted.as_deref()
-    }
-
-    pub(in crate::fleet) fn store_counters(&self, target: &TargetEntry) -> Vec<StoredCounter> {
-        self.find_counted(target).map_or_default(|key| key.counters.store())
-    }
-
-    pub(in crate::fleet) fn resume_counters(&mut self, target: &TargetEntry, stored: &[StoredCounter], now: Mono) {
-        if !stored.is_empty() {
-            let (counters, process) = (Counters::load(stored, now), (target.pod.uid.clone(), target.pod.restarts));
-            let key = self.keys.entry(slot_of(&target.pod).into_owned()).or_default();
-            (key.counted, key.polled_at) =
-                (Some(Box::new(CountedKey { counters, process, ..CountedKey::default() })), now);
-        }
+        self.keys.get(&target.name)?.counted.as_deref()
     }
 
     /// Whether its replica has duties, and no counter has risen in this pod.
-    pub fn awaits_first_rise(&self, target: &TargetEntry) -> bool {
+    pub fn awaits_first_rise(&self, target: &Replica) -> bool {
         self.find_counted(target)
             .is_some_and(|key| key.counters.find_pause().is_some() && !key.has_signed_since(target.first_seen))
     }
@@ -84,7 +77,7 @@ impl Fleet {
         // The next pod of a Deployment may run beside the last.
         let target = entry.targets.get(&key.uid).filter(|target| !target.pod.terminating)?;
         let (signatures, slot, block_time) =
-            (&mut entry.signatures, slot_of(&target.pod), network.plan.block_time);
+            (&mut entry.signatures, target.name.as_str(), network.plan.block_time);
         let siblings = entry.targets.values().filter(|other| work.has_quorum && other.pod.uid != key.uid);
         // The only pod of a policy adds nothing to any quorum while its counter stands, so a restart takes nothing away.
         let others_sign = siblings
@@ -93,7 +86,7 @@ impl Fleet {
             .unwrap_or(true);
 
         // Only the members that a node asks know of a signature, so all have to be heard.
-        let age = |other: &TargetEntry| {
+        let age = |other: &Replica| {
             let known = || {
                 signatures.find_counted(other).filter(|of| of.has_answered && of.is_fresh(now))?.quorum.as_deref()
             };
@@ -110,7 +103,7 @@ impl Fleet {
             });
 
         signatures.keys.retain(|_, key| now.since(key.polled_at) <= super::KEPT);
-        let record = signatures.keys.entry(slot.into_owned()).or_default();
+        let record = signatures.keys.entry(slot.to_owned()).or_default();
         let (counted, longest_pause) = (record.counted.get_or_insert_default(), work.longest_pause(block_time));
         (record.polled_at, counted.has_answered) = (now, !poll.reported.counters.is_empty());
         if !counted.has_answered {

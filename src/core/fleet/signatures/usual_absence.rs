@@ -62,7 +62,8 @@ pub fn count_chance_misses(commits: impl IntoIterator<Item = BTreeSet<String>>) 
 }
 
 /// How much likelier the misses of one key are with a fault than by chance: Page's cumulative sum test, as a product.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub(super) struct Odds {
     /// For a key that has stopped, since its last signature.
     run: u64,

@@ -6,10 +6,12 @@ use mainstay_resources::{Family, policy::Role};
 
 use super::{KEPT, KeyRecord, LONGEST_BLOCK, NewestCommit, Signatures};
 use crate::{
-    fleet::{Fleet, KeyRequest, SOLANA_SLOT, TargetEntry, Touched},
+    fleet::{Fleet, KeyRequest, Replica, SOLANA_SLOT, Touched},
     policy::{Key, Policy},
+    replica::Loss,
+    replica::Proof,
+    replica::roles::MissingWork,
     signal::Mono,
-    work::{MissingWork, Proof, Span},
 };
 
 /// A vote may be this many slots old, because of skipped slots and short forks.
@@ -74,7 +76,7 @@ impl Signatures {
     }
 
     /// Whether the identity of a target has not voted since its pod was created. Without answers, only known misses count.
-    pub fn awaits_first_vote(&self, target: &TargetEntry, now: Mono) -> bool {
+    pub fn awaits_first_vote(&self, target: &Replica, now: Mono) -> bool {
         let is_known = |key: &&KeyRecord| key.unsigned_for > 0 || self.fresh(SOLANA_SLOT, now).is_some();
         self.duty_of(target)
             .filter(is_known)
@@ -123,7 +125,7 @@ impl Fleet {
             key.doubt = other_cause.or(earns_little.then_some(EARNS_LITTLE));
             // A vote that is only late may be so for the whole cluster.
             let proof = if misses { Proof::Proven } else { Proof::Unproven };
-            let miss = Span { proof, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
+            let miss = Loss { proof, ..super::missed_for(age.clamp(elapsed, LONGEST_BLOCK), now) };
             let is_late = misses || slots > read.usual_delay + SLOTS_OF_A_LEADER;
             key.miss = (is_late && other_cause.is_none()).then_some(miss);
             key.last_signed_at = Mono(now.0.saturating_sub(age));

@@ -61,7 +61,7 @@ impl Validator {
         let commit =
             Votes { height: self.height, time: self.now.0.cast_signed(), absent: 100 - voted.len(), voted };
         self.fleet.file_commit(&self.key, &commit, self.now);
-        self.fleet.policies[&self.key].targets["a"].state.health().kind
+        self.fleet.policies[&self.key].targets["a"].health.kind
     }
 
     fn halts_the_chain(&self) -> bool {

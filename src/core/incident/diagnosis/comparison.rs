@@ -29,7 +29,7 @@ fn list_properties(policy: &Policy, target: &TargetSnapshot) -> [Option<Differen
 }
 
 fn fails(target: &TargetSnapshot, now: Mono) -> bool {
-    target.facts.health.critical().any(|finding| now.since(finding.breach_since) >= crate::work::PAUSE)
+    target.facts.health.critical().any(|finding| now.since(finding.breach_since) >= crate::health::PAUSE)
         || target.pod.waiting_reason == "CrashLoopBackOff"
 }
 

@@ -19,9 +19,9 @@ use crate::{
     cause::{Diagnosis, LoggedCause},
     pod::PodView,
     policy::Policy,
+    replica::roles::MissingWork,
     signal::{Fault, Mono, Now, Progress, Signal, Unknown},
     snapshot::TargetSnapshot,
-    work::{History, Loss, MissingWork, Verdict},
 };
 
 #[cfg(test)]
@@ -52,8 +52,8 @@ pub struct Symptoms {
     pub block_age: Option<u64>,
     pub has_no_peers: bool,
     pub missing_work: Option<MissingWork>,
-    pub history: History,
-    pub verdict: Verdict,
+    pub past: crate::replica::Past,
+    pub repeated_crashes: Option<(Mono, Mono)>,
     /// Of its head, as of its last block.
     pub trend: Progress,
     pub disk_is_full: bool,
@@ -68,7 +68,7 @@ pub struct Symptoms {
 impl Symptoms {
     /// What a validator, a relayer or an oracle has not done although no rule breaches.
     fn find_missing_delivery(&self) -> Option<(Cause, &'static str)> {
-        let misses = self.verdict.of(Loss::Signatures).is_some_and(|fault| fault.is_unreliable);
+        let misses = self.past.fault(Signal::LastSignedAge).is_some_and(|fault| fault.is_unreliable);
         let missing = self.missing_work.and_then(|missing| Some((missing.cause?, missing.what)));
         missing.or(misses.then_some((Cause::Stalled, "it signs only now and then")))
     }

@@ -31,7 +31,7 @@ pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
 /// Each kill begins the start again, so it never ends. Kubernetes names the probe only in events, which Mainstay does not read.
 pub(super) fn killed_by_probe(case: &Case<'_>) -> Option<Diagnosis> {
     let pod = &case.symptoms.pod;
-    case.symptoms.verdict.repeated_crashes.filter(|_| has_not_recovered_from_exit(case))?;
+    case.symptoms.repeated_crashes.filter(|_| has_not_recovered_from_exit(case))?;
     let (kind, allowed) = case.policy.node_container(pod)?.find_impatient_probe(pod)?;
     let evidence = format!(
         "its {kind} probe ends it again and again before it has started: the probe allows about {} s",
@@ -62,7 +62,7 @@ pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
 
 /// The first of its repeated crashes, while it is down by the last. The kubelet says `CrashLoopBackOff` only while it waits.
 pub(crate) fn find_crash_loop(case: &Case<'_>) -> Option<Mono> {
-    let (first, last) = case.symptoms.verdict.repeated_crashes?;
+    let (first, last) = case.symptoms.repeated_crashes?;
     let may_start = case.now.mono.since(last) > crate::incident::LONGEST_PATIENCE;
     (has_not_recovered_from_exit(case) && !may_start).then_some(first)
 }

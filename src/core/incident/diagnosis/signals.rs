@@ -226,7 +226,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
                 _ => diagnosis,
             };
         }
-        if let Some(before) = case.before.filter(|_| symptoms.verdict.find_loss_since().is_some()) {
+        if let Some(before) = case.before.filter(|_| symptoms.past.find_loss_since().is_some()) {
             return before.clone();
         }
         if case.target.chain.split {

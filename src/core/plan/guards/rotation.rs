@@ -8,11 +8,11 @@ use super::{checks, overload};
 use crate::{
     cause::Cause,
     health::HealthState,
+    health::RECOVERY,
     plan::{Facts, Step, escalation::current_record, ledger},
     pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::Mono,
     snapshot::Blocked,
-    work::RECOVERY,
 };
 
 /// How long the endpoints may take to follow a change (milliseconds): usually a second or two, longer under load.

@@ -99,7 +99,7 @@ fn find_ended_pod(target: &TargetSnapshot, now: Mono) -> Option<String> {
     let health = &target.facts.health;
     let is_left = target.pod.finished
         && health.kind != HealthState::Healthy
-        && now.since(health.since) >= crate::work::PAUSE;
+        && now.since(health.since) >= crate::health::PAUSE;
     is_left.then(|| format!("its pod is {}, and its controller has not replaced it", target.pod.phase))
 }
 

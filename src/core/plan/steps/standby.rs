@@ -8,6 +8,7 @@ use mainstay_resources::{Action, Duration, NodeRemediation, Phase, StandbyAction
 
 use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words, write_step};
 use crate::{
+    health::PAUSE,
     health::{Finding, HealthState},
     plan::{
         Facts, Guard, escalation,
@@ -17,7 +18,6 @@ use crate::{
     policy::Policy,
     signal::{Server, Signal},
     snapshot::{Blocked, PodFacts, TargetSnapshot},
-    work::PAUSE,
 };
 
 const MINUTE: u64 = 60_000;

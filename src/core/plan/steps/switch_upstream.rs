@@ -11,8 +11,8 @@ use crate::{
     health::HealthState,
     plan::{ENDPOINTS, Facts, Guard, current_record, guards::rotation, ledger},
     policy::{FAILED_FOR, UpstreamStep, words::duration},
+    replica::roles::optimism,
     snapshot::{Blocked, TargetSnapshot},
-    work::optimism,
 };
 
 /// The presets' interval between two polls (milliseconds).

@@ -1,6 +1,6 @@
 //! Runs the watch over the outages of a policy, and turns its result into alerts and status.
 //!
-//! Each page about a pod is written here, from the outage that owns it. The next leader continues from `status.history`.
+//! Each page about a pod is written here, from the outage that owns it. The next leader continues from `status.state`.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -18,7 +18,7 @@ use mainstay_core::{
 };
 use mainstay_resources::{
     IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Time,
-    policy::{NodeHealthPolicyStatus, OutageStatus, PolicyHistory, Role},
+    policy::{NodeHealthPolicyStatus, OutageStatus, Role},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
 
@@ -72,7 +72,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
         let outages = known
             .map(|(_, outages)| outages)
-            .or_else(|| Some(Outages::resume(object.status.as_ref()?, now)))
+            .or_else(|| ctx.fleet().resume_outages(&key, object.status.as_ref()?, now))
             .unwrap_or_default();
         all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
     };
@@ -148,13 +148,13 @@ fn add_other_policies(
     seen
 }
 
-/// Decides what is sent, given the decisions and the remediations, and adds the outages to `history`.
+/// Decides what is sent, given the decisions and the remediations, and adds the outages to `state`.
 pub(super) fn review(
     ctx: &Context,
     (subject, known): (&Subject, &NodeHealthPolicyStatus),
     snapshot: &PolicySnapshot,
     (decided, journal): (&[Decided<'_>], &[Arc<NodeRemediation>]),
-    history: &mut PolicyHistory,
+    state: &mut mainstay_core::fleet::State,
     now: Now,
 ) -> Reviewed {
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&snapshot.policy));
@@ -167,7 +167,7 @@ pub(super) fn review(
     let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
     outages.note_cover(&of_others, now.mono);
     let next = outages.review(snapshot, of_replica, now.mono);
-    outages.store(history, now);
+    state.outages = outages.shorten();
     for incident in outages.take_ended_incidents() {
         super::remediation::send_summary(ctx, &incident, journal, now);
     }

@@ -175,9 +175,9 @@ pub async fn policy(
         target.since = before.map_or(&target.since, |before| &before.since).clone();
     }
     let subject = Subject::of_policy(ctx, object);
-    let mut history = ctx.fleet().store_history(&Key::of(policy), now).unwrap_or_default();
-    let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), &mut history, now);
-    history.recurring = unnoticed::list_recurring(snapshot, known.history.as_ref());
+    let mut state = ctx.fleet().find_state(&Key::of(policy), now.mono).unwrap_or_default();
+    let reviewed = outages::review(ctx, (&subject, &known), snapshot, (decided, journal), &mut state, now);
+
     let (limited, protection) = limitations::condition(ctx, snapshot, now).await;
     let reported = conditions(ctx, snapshot, &next, (reviewed.down, reviewed.had_pods), now);
     let ahead =
@@ -188,7 +188,7 @@ pub async fn policy(
         .into_iter()
         .chain([limited])
         .chain(port_mismatch(ctx, object, policy))
-        .chain(unnoticed::conditions(ctx, snapshot, (&known.conditions, &history.recurring), now.mono))
+        .chain(unnoticed::conditions(ctx, snapshot, (&known.conditions, state.outages.recurring()), now.mono))
         .chain(super::double_signed(ctx, &object.metadata, &known.conditions))
         .chain(repairs)
         .chain(rollouts::condition(snapshot, decided))
@@ -199,7 +199,7 @@ pub async fn policy(
     (next.incidents, next.paged_incidents) = (reviewed.incidents, reviewed.paged);
     next.protection = protection;
     next.learned_ports = ports::list_learned(ctx, object, policy);
-    next.history = Some(history);
+
     {
         let (fleet, key) = (ctx.fleet(), Key::of(policy));
         next.answered_before = fleet.any_answered(&key);
@@ -219,16 +219,19 @@ pub async fn policy(
     alerts::of_policy(ctx, snapshot, journal, standing, now).await;
     let written_at = ctx.known.written_at.lock().get(&Key::of(policy)).copied();
     let pace = refresh::Pace {
-        history: ctx.fleet().find_interval_of_history(&Key::of(policy), now.mono),
+        state: ctx.fleet().find_interval_of_state(&Key::of(policy), now.mono),
         has_measurements: snapshot.targets.iter().any(refresh::has_measurements),
     };
-    if refresh::is_due(&next, &known, written_at.map_or(Duration::MAX, |at| now.mono.time_since(at)), pace) {
+    let age = written_at.map_or(Duration::MAX, |at| now.mono.time_since(at));
+    if refresh::is_due(&next, &known, age, pace) || refresh::is_state_due((&state, &next), &known, age, pace, now)
+    {
+        next.state = Some(state.write(now));
         super::writer::submit_policy(ctx, object, next);
     }
     reviewed
         .next
         .into_iter()
-        .chain(pace.history.map(|every| now.mono.after(every)))
+        .chain(pace.state.map(|every| now.mono.after(every)))
         .min()
         .map(|at| at.since(now.mono))
 }
@@ -382,6 +385,7 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
         expected_duties: known.expected_duties,
         replicas: known.replicas,
         former_images: known.former_images,
+        state: known.state,
         history: known.history,
         ..NodeHealthPolicyStatus::default()
     };

@@ -1,17 +1,17 @@
 //! Keeps the numbers in a status current, without a write for each of their changes, and with none because time has passed.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
-use mainstay_core::{health::HealthState, incident::is_young, plan::Step, snapshot::TargetSnapshot};
+use mainstay_core::{fleet::State, health::HealthState, plan::Step, signal::Now, snapshot::TargetSnapshot};
 use mainstay_resources::{
     IncidentStatus, Time,
-    policy::{NodeHealthPolicyStatus, PolicyHistory, StoredOutage, TargetStatus},
+    policy::{NodeHealthPolicyStatus, TargetStatus},
     reported::ConditionType,
 };
 
 /// With the longest time between two reconciles, evidence is at most 45 s old.
 const DURING_AN_INCIDENT: Duration = Duration::from_secs(15);
-/// With the same, a history that a step or a page waits for is never too old for the next leader.
+/// With the same, a state that a step or a page waits for is never too old for the next leader.
 const WHILE_WAITING: Duration = Duration::from_secs(45);
 /// A warning may last for weeks.
 const OTHERWISE: Duration = Duration::from_secs(300);
@@ -19,8 +19,8 @@ const OTHERWISE: Duration = Duration::from_secs(300);
 /// What makes a status worth writing although only its numbers differ.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Pace {
-    /// How often the history has to be written, if it has to.
-    pub history: Option<Duration>,
+    /// How often the state has to be written, if it has to.
+    pub state: Option<Duration>,
     pub has_measurements: bool,
 }
 
@@ -45,12 +45,24 @@ pub(super) fn is_due(
         || (are_numbers_due
             && (list_next_times(next) != list_next_times(known) || (pace.has_measurements && differs(|_| ()))))
         || (age >= OTHERWISE && next.replicas != known.replicas)
-        || next.history.as_ref().is_some_and(|history| {
-            known.history.as_ref().is_none_or(|known| has_news(history, known))
-                || pace.history.is_some_and(|every| age >= every)
-                || next.targets.iter().any(|target| is_wait_due(target, age))
-                || (age >= WHILE_WAITING && history.outages.iter().any(|of| of.page.is_empty() && is_young(of)))
-        })
+}
+
+/// The same for what the next process needs.
+pub(super) fn is_state_due(
+    (state, next): (&State, &NodeHealthPolicyStatus),
+    known: &NodeHealthPolicyStatus,
+    age: Duration,
+    pace: Pace,
+    now: Now,
+) -> bool {
+    pace.state.is_some_and(|every| age >= every)
+        || next.targets.iter().any(|target| is_wait_due(target, age))
+        || (age >= WHILE_WAITING && state.outages.is_any_page_awaited(now.mono))
+        || known
+            .state
+            .as_ref()
+            .and_then(|known| State::read(known, now))
+            .is_none_or(|known| state.has_news(&known))
 }
 
 /// The next leader continues the wait for a step from what is stored.
@@ -59,23 +71,6 @@ fn is_wait_due(target: &TargetStatus, age: Duration) -> bool {
     let is_suspect = target.verdict == HealthState::Suspect.name();
     (is_suspect && age >= DURING_AN_INCIDENT && target.lost_time.is_some())
         || ((is_suspect || has_next_step) && age >= WHILE_WAITING)
-}
-
-/// Whether the next leader would lack more than some time. What has only been forgotten is not worth a write.
-fn has_news(next: &PolicyHistory, known: &PolicyHistory) -> bool {
-    fn outline(of: &StoredOutage) -> [&str; 7] {
-        [&of.replica, &of.incident, &of.state, &of.cause, &of.page, &of.page_of, &of.repeats]
-    }
-    fn list_facts(history: &PolicyHistory) -> BTreeSet<impl Ord> {
-        let facts = history.replicas.iter().map(|of| {
-            let pod = of.pod.as_ref().map(|pod| (&pod.uid, pod.restarts, pod.has_worked));
-            (&of.replica, of.key.as_ref().map(|key| &key.address), of.idle_client, &of.memory_kills, pod)
-        });
-        facts.collect()
-    }
-    next.outages.iter().map(outline).ne(known.outages.iter().map(outline))
-        || next.recurring != known.recurring
-        || !list_facts(next).is_subset(&list_facts(known))
 }
 
 /// The two clocks are read one after the other, so the same instant may fall into another second; and estimates waver.
@@ -109,7 +104,7 @@ fn remove_quantities(text: &mut String) {
 
 /// Without the times that move with the clock, and with each sentence changed by `clear`.
 fn reduce(mut status: NodeHealthPolicyStatus, clear: fn(&mut String)) -> NodeHealthPolicyStatus {
-    status.history = None;
+    status.state = None;
     for target in &mut status.targets {
         [&mut target.evidence, &mut target.cause_message, &mut target.guard_message].into_iter().for_each(clear);
         (target.until, target.lost_time) = (None, None);
@@ -142,7 +137,7 @@ mod tests {
         let status = |effect: &str| serde_json::from_value(json!({"incidents": [{"effect": effect}]})).unwrap();
         let known = status("a is 5 blocks behind");
         let is_due = |effect, seconds, has_measurements| {
-            is_due(&status(effect), &known, Duration::from_secs(seconds), Pace { history: None, has_measurements })
+            is_due(&status(effect), &known, Duration::from_secs(seconds), Pace { state: None, has_measurements })
         };
         assert!(!is_due("a is 9 blocks behind", 2, true));
         assert!(is_due("a is 9 blocks behind", 30, true));

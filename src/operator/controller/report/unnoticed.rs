@@ -9,12 +9,9 @@ use mainstay_core::{
     incident::LONGEST_PATIENCE,
     policy::Key,
     signal::{Mono, Signal},
-    snapshot::{PolicySnapshot, RECURRING, TargetSnapshot},
+    snapshot::PolicySnapshot,
 };
-use mainstay_resources::{
-    policy::PolicyHistory,
-    reported::{ConditionReason, ConditionType},
-};
+use mainstay_resources::reported::{ConditionReason, ConditionType};
 
 use super::conditions::{NewCondition, listed, present};
 use crate::controller::{commits, context::Context, observation::list_members};
@@ -22,7 +19,7 @@ use crate::controller::{commits, context::Context, observation::list_members};
 pub(super) fn conditions(
     ctx: &Context,
     snapshot: &PolicySnapshot,
-    (known, recurring): (&[Condition], &[String]),
+    (known, recurring): (&[Condition], &BTreeSet<String>),
     now: Mono,
 ) -> Vec<NewCondition> {
     // Only a healthy target shows whether its signal is back. Otherwise each timeout and each new process would postpone the alert.
@@ -53,24 +50,9 @@ pub(super) fn conditions(
     ])
 }
 
-/// A replica stays in it until a day has passed without a repair, so that its alert does not end and begin again.
-pub(super) fn list_recurring(snapshot: &PolicySnapshot, known: Option<&PolicyHistory>) -> Vec<String> {
-    let before = known.map_or(&[][..], |history| &history.recurring);
-    let recurs = |target: &&TargetSnapshot| {
-        target.recurrence.as_ref().is_some_and(|of| of.repairs >= RECURRING || before.contains(&target.facts.slot))
-    };
-    // During a restart, the replica has no pod.
-    let is_away = |replica: &&String| {
-        !snapshot.results.is_empty() && snapshot.targets.iter().all(|target| target.facts.slot != **replica)
-    };
-    let with_pod = snapshot.targets.iter().filter(recurs).map(|target| &target.facts.slot);
-    let all: BTreeSet<_> = with_pod.chain(before.iter().filter(is_away)).collect();
-    all.into_iter().cloned().collect()
-}
-
 fn describe_recurring_faults(
     snapshot: &PolicySnapshot,
-    recurring: &[String],
+    recurring: &BTreeSet<String>,
     known: &[Condition],
 ) -> Option<String> {
     let describe = |replica: &String| {

@@ -6,8 +6,9 @@ use mainstay_resources::{
 };
 use serde_json::json;
 
-use super::{HealthState, TargetHealth, TargetState};
+use super::Replica;
 use crate::chain::{NetworkView, ReferenceHead};
+use crate::health::{HealthState, TargetHealth};
 use crate::policy::{Condition, Policy, Rule, Trigger, validate};
 use crate::signal::{Mono, Poll, Signal, Unknown, Value};
 
@@ -58,7 +59,7 @@ pub(super) fn lonely(trigger: Trigger, severity: Severity) -> Rule {
 /// One target, on a network where other nodes answer.
 pub(super) struct Scene {
     pub(super) policy: Policy,
-    pub(super) target: TargetState,
+    pub(super) target: Replica,
     pub(super) view: NetworkView,
     pub(super) now: u64,
 }
@@ -66,7 +67,7 @@ pub(super) struct Scene {
 impl Scene {
     pub(super) fn new(rules: Vec<Rule>) -> Self {
         let policy = policy(rules);
-        let target = TargetState::new(&policy, Mono(0));
+        let target = Replica::new(&policy, Mono(0));
         Self { policy, target, view: NetworkView::default(), now: 0 }.witnessed(1_000_000)
     }
 
@@ -90,7 +91,7 @@ impl Scene {
         values: &[(Signal, Result<u64, Unknown>)],
     ) -> HealthState {
         let values = values.iter().map(|(signal, value)| (*signal, value.clone().map(Value::Whole))).collect();
-        self.target.file(
+        self.target.values.file(
             &Poll { asked_at: Mono(asked * 1000), observed_at: Mono(observed * 1000), values, ..Poll::default() },
             0,
             15_000,
@@ -114,11 +115,11 @@ impl Scene {
     pub(super) fn at(&mut self, second: u64) -> HealthState {
         self.now = second;
         self.target.evaluate(&self.view, Mono(second * 1000));
-        self.target.health().kind
+        self.target.health.kind
     }
 
     pub(super) fn health(&self) -> &TargetHealth {
-        self.target.health()
+        &self.target.health
     }
 
     pub(super) fn evidence(&self) -> &str {
@@ -126,6 +127,6 @@ impl Scene {
     }
 
     pub(super) fn next(&self) -> Option<u64> {
-        self.target.next(&self.view, Mono(self.now * 1000)).map(|at| at.0)
+        self.target.find_next_deadline().map(|at| at.0)
     }
 }

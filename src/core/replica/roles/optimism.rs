@@ -7,7 +7,7 @@ const PAUSE: u64 = 15_000;
 
 pub const EVIDENCE: &str = "it follows the chain optimistically, so validators cannot use it";
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Optimism {
     since: Option<Mono>,
     is_lasting: bool,

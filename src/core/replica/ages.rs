@@ -3,9 +3,10 @@
 
 use std::time::Duration;
 
-use mainstay_resources::policy::StoredAge;
+use serde::{Deserialize, Serialize};
 
-use super::{LONGEST_GAP, PAUSE};
+use super::LONGEST_GAP;
+use crate::health::PAUSE;
 use crate::signal::{LatestValues, Mono, Poll, Reported, Signal, Unknown, Value, metrics::ATTESTATIONS};
 
 /// Each with the counter of its work, if the pod reports one.
@@ -13,15 +14,17 @@ const AGES: [(Signal, Option<Signal>); 3] =
     [(Signal::LastSignedAge, Some(ATTESTATIONS)), (Signal::RelayEventsAge, None), (Signal::RelayBacklogAge, None)];
 /// A source and its poll note the time a moment apart (milliseconds).
 const MARGIN: u64 = 1_000;
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ResumedAges(Box<[Age]>);
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Age {
     signal: Signal,
     /// Milliseconds.
     before: u64,
-    counter: Option<(Signal, i64)>,
+    /// The counter of its work.
+    count: Option<i64>,
+    #[serde(skip)]
     first_read_at: Option<Mono>,
 }
 
@@ -30,34 +33,28 @@ fn to_count(micros: i128) -> Option<i64> {
 }
 
 impl ResumedAges {
-    pub fn store(&self, values: &LatestValues) -> Vec<StoredAge> {
-        let store = |(signal, counter): (Signal, Option<Signal>)| {
+    /// Those that are longer than a pause now.
+    #[must_use]
+    pub fn update(&self, values: &LatestValues) -> Self {
+        let update = |(signal, counter): (Signal, Option<Signal>)| {
             let unread = || self.0.iter().find(|age| age.signal == signal).map(|age| age.before);
             let measured = values.last_known(signal).next().and_then(|age| u64::try_from(age.micros / 1_000).ok());
             let count = counter.and_then(|counter| to_count(values.last_known(counter).next()?.micros));
-            let age =
+            let before =
                 measured.or_else(unread).filter(|age| *age >= PAUSE && count.is_some() == counter.is_some())?;
-            Some(StoredAge { signal: signal.name().into(), age: age.cast_signed(), count })
+            Some(Age { signal, before, count, first_read_at: None })
         };
-        AGES.into_iter().filter_map(store).collect()
+        Self(AGES.into_iter().filter_map(update).collect())
     }
 
-    /// `gap`: the time since they were stored.
-    pub fn load(&mut self, stored: &[StoredAge], gap: Duration) {
-        let load = |(signal, counter): (Signal, Option<Signal>)| {
-            let stored = stored.iter().find(|stored| stored.signal == signal.name())?;
-            let counter = counter.zip(stored.count);
-            // A counter that has not moved proves that the gap had no work either.
-            let unseen = if counter.is_some() { gap } else { Duration::ZERO };
-            let before = Mono(stored.age.unsigned_abs()).after(unseen).0;
-            (counter.is_some() || gap <= LONGEST_GAP).then_some(Age {
-                signal,
-                before,
-                counter,
-                first_read_at: None,
-            })
+    /// They go on after a short `gap`. A counter that has not moved proves that a gap of any length had no work.
+    #[must_use]
+    pub fn resume(self, gap: Duration) -> Self {
+        let resume = |age: Age| match age.count {
+            Some(_) => Some(Age { before: Mono(age.before).after(gap).0, ..age }),
+            None => (gap <= LONGEST_GAP).then_some(age),
         };
-        self.0 = AGES.into_iter().filter_map(load).collect();
+        Self(self.0.into_iter().filter_map(resume).collect())
     }
 
     /// The poll with the ages that go on; `None` if it has none.
@@ -70,7 +67,7 @@ impl ResumedAges {
             };
             let watched_for = poll.observed_at.since(*age.first_read_at.get_or_insert(poll.observed_at));
             let has_worked = measured + MARGIN < watched_for
-                || age.counter.is_some_and(|(counter, count)| read(counter).and_then(to_count) != Some(count));
+                || (age.count.is_some() && read(ATTESTATIONS).and_then(to_count) != age.count);
             // The first reading is 0 whether the pod works or not.
             let value = if watched_for == 0 && measured < MARGIN {
                 Err(Unknown::NotYet)

@@ -1,36 +1,44 @@
 //! Which targets have answered, and what that says about one that does not.
 
 use crate::{
+    health::PAUSE,
     health::TargetHealth,
     pod::PodView,
     policy::{Policy, Trigger},
     signal::{Fault, Mono, Poll, Signal, Timeout, Unknown},
     snapshot::Start,
-    work::PAUSE,
 };
 
 /// A process that answers a fifth of its polls is silent for this long (milliseconds) once in a million times.
 const LONGEST_SILENCE_BY_CHANCE: u64 = 300_000;
 
 /// The answers of one target.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Answers {
+#[serde_with::skip_serializing_none]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase", default)]
+pub struct Answers {
     /// Its last usable answer since one of its containers started.
     pub last: Option<Mono>,
     /// The first of these that this process got.
+    #[serde(skip)]
     pub first: Option<Mono>,
     /// Whether it has answered an earlier process since its containers started.
+    #[serde(skip)]
     pub is_resumed: bool,
     /// Whether a container of it was seen to start, or not ready yet, and no node in it has worked since. Otherwise it may have answered
     /// before Mainstay began to watch it.
     pub saw_start: bool,
     /// Before its first answer: the last poll that got no connection, or an error.
     pub closed_at: Option<Mono>,
+    #[serde(skip)]
     silence: Option<Silence>,
+    #[serde(skip)]
     pub timed_out_at: Option<Mono>,
     /// Since when every poll has got a connection, and not even an error for an answer.
+    #[serde(skip)]
     pub hung_since: Option<Mono>,
     /// Its last answer that was an error.
+    #[serde(skip)]
     erred_at: Option<Mono>,
     /// The longest silence that its present process has ended by itself (milliseconds).
     longest_silence: u64,
@@ -40,7 +48,7 @@ pub(super) struct Answers {
 
 /// The answers of all targets of a policy, since its ports last changed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(super) struct PolicyAnswers {
+pub struct PolicyAnswers {
     /// The last usable one.
     pub last: Option<Mono>,
     /// Whether this or an earlier process got one.
@@ -106,9 +114,9 @@ impl Answers {
     }
 
     /// Continues what an earlier process knew of the same run of its containers.
-    pub fn resume(&mut self, last: Option<Mono>, saw_start: bool, of_policy: &mut PolicyAnswers) {
-        (self.last, self.is_resumed, self.saw_start) = (last, last.is_some(), saw_start);
-        (of_policy.last, of_policy.ever) = (of_policy.last.max(last), of_policy.ever || last.is_some());
+    pub fn resume(&mut self, stored: &Self, of_policy: &mut PolicyAnswers) {
+        *self = Self { is_resumed: stored.last.is_some(), ..*stored };
+        (of_policy.last, of_policy.ever) = (of_policy.last.max(self.last), of_policy.ever || self.is_resumed);
     }
 
     /// Notes a change of the pod's status.

@@ -1,11 +1,20 @@
 //! How long a pod may do no work before it is restarted: as long as the restart would cost. Whatever the pause turns out to be,
 //! that loses at most twice as much as the best choice.
+//!
+//! A short wait needs proof that the fault is the pod's, and that no source sees it work.
 
 use std::time::Duration;
 
-use mainstay_resources::RestartCost;
+use mainstay_resources::{RestartCost, policy::Role};
 
-use crate::policy::two_epochs;
+use super::{Replica, length, list_downtimes};
+use crate::{
+    policy::{Policy, SourceKind, reads_ibc, two_epochs},
+    signal::{
+        Fault, Mono, Signal,
+        metrics::{ACTIVE_KEYS, ATTESTATIONS},
+    },
+};
 
 /// The presets' wait for a pod that does not answer.
 pub const LONGEST_WAIT: Duration = Duration::from_secs(180);
@@ -28,14 +37,28 @@ const CERTAIN: u64 = 1_000_000_000_000;
 /// How likely it may be that no key of a sound client has a duty in the time that it is given.
 const CHANCE: u64 = CERTAIN / 1_000_000;
 
-/// The waits of one pod that are shorter than those of its preset's rules, and that its present failure justifies.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
-pub struct ShortWaits {
-    pub hang: Option<Duration>,
-    pub attestations: Option<Duration>,
-    pub events: Option<Duration>,
-    /// Whether its chains show which packets wait; see [`PACKET_WAIT`].
-    pub packets: bool,
+/// For this long its port has to have accepted every connection and answered none (milliseconds). That includes a patient poll.
+const HANG_IS_PROVEN_AFTER: u64 = 10_000;
+/// The pauses that a pod has survived within this time are added to its wait.
+const PAUSES_COUNT_FOR: Duration = Duration::from_secs(300);
+
+/// By the name of a preset's rule, the time without work after which it fires for this pod. The other rules apply as they are.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Waits(Vec<(&'static str, Duration)>);
+
+/// What the wait of a pod depends on, beside the pod itself.
+#[derive(Clone, Copy)]
+pub struct Surroundings<'a> {
+    pub facts: RestartFacts,
+    pub block_time: u64,
+    /// Whether a node that it may depend on has failed since this time.
+    pub has_failing_node: &'a dyn Fn(Mono) -> bool,
+}
+
+impl Waits {
+    pub fn of(&self, rule: &str) -> Option<Duration> {
+        self.0.iter().find(|(name, _)| *name == rule).map(|(_, wait)| *wait)
+    }
 }
 
 /// What the restart of one pod costs.
@@ -126,6 +149,122 @@ impl RestartFacts {
         let longest = Duration::from_millis(two_epochs(block_time));
         let wait = (longest * slots / 64).max(SHORTEST_ATTESTATION_PAUSE).max(self.start);
         (is_cheap && wait < longest).then_some(wait)
+    }
+}
+
+impl Replica {
+    /// `has_siblings`: whether other pods do its work meanwhile.
+    pub fn describe_restart(&self, policy: &Policy, has_siblings: bool) -> RestartFacts {
+        let (pod, setup) = (&self.pod, self.pod.details.setup.restart);
+        RestartFacts {
+            cost: if self.is_sequencer() { RestartCost::High } else { policy.restart_cost() },
+            is_validator: policy.role == Role::Validator,
+            has_siblings: has_siblings || self.is_in_quorum(policy),
+            waits_for_doppelgangers: setup.waits_for_doppelgangers && policy.role == Role::Validator,
+            shares_pod_with_node: setup.has_node,
+            start: self.start.took,
+            probe: policy.node_container(pod).and_then(|container| container.find_reaction_to_hang(pod)),
+        }
+    }
+
+    pub fn is_in_quorum(&self, policy: &Policy) -> bool {
+        policy.has_quorum()
+            || (self.pod.details.setup.is_cosigner && matches!(policy.role, Role::Signer | Role::Validator))
+    }
+
+    /// The waits that its present failure justifies.
+    pub fn find_waits(&self, policy: &Policy, surroundings: Surroundings<'_>, now: Mono) -> Waits {
+        let Surroundings { facts, block_time, has_failing_node } = surroundings;
+        // It lacks the work of a failing node as well, and that node is repaired first.
+        let is_due = |wait: Duration, age| {
+            let age = Duration::from_secs(self.last(age).unwrap_or(0));
+            age < wait / 2 || !(self.membership.need_fails || has_failing_node(now.before(age)))
+        };
+        let is_cheap = facts.cost == RestartCost::Low && !facts.shares_pod_with_node;
+        let attestations = self
+            .find_attestation_wait(policy, &facts, block_time)
+            .filter(|wait| self.last(ATTESTATIONS) > Some(0) && is_due(*wait, Signal::LastSignedAge));
+        let events = self.role.find_event_wait().map(|wait| wait.max(facts.start)).filter(|wait| {
+            is_cheap && !policy.written.event_wait && self.has_worked() && is_due(*wait, Signal::RelayEventsAge)
+        });
+        let chains_show_packets =
+            reads_ibc(&policy.sources) && self.values.rank_of(Signal::RelayBacklogAge) == Some(1);
+        let waits = [
+            ("preset/silent", self.find_hang_wait(policy, facts.find_wait().time, now)),
+            ("preset/unsigned", attestations),
+            ("preset/deaf", events),
+            ("preset/undelivered", (chains_show_packets && !policy.written.packet_wait).then_some(PACKET_WAIT)),
+        ];
+        Waits(waits.into_iter().filter_map(|(rule, wait)| Some((rule, wait?))).collect())
+    }
+
+    pub fn set_waits(&mut self, waits: Waits) {
+        if waits != self.waits {
+            for state in &mut self.rules {
+                state.set_wait(waits.of(&state.rule().name));
+            }
+            self.waits = waits;
+        }
+    }
+
+    /// Measures its start, which a restart would cost again. Call it after each poll.
+    pub fn follow_start(&mut self, policy: &Policy, now: Mono) {
+        // The keys of a client that waits for doppelgangers have no duties.
+        let works = self.answers.last.is_some()
+            && (!policy.counts_attestations() || self.last(Signal::Signing) != Some(0));
+        self.start.note(self.restarts, (self.answers.saw_start, works), now);
+    }
+
+    /// Whether a rule fires that has a short wait.
+    pub fn has_short_wait(&self) -> bool {
+        let is_hung = self.values.fault == Some(Fault::Hung);
+        let mut firing =
+            self.health.firing().filter(|finding| finding.signal != Some(Signal::Reachable) || is_hung);
+        self.has_worked() && firing.any(|finding| self.waits.of(&finding.rule).is_some())
+    }
+
+    pub fn find_attestation_wait(
+        &self,
+        policy: &Policy,
+        facts: &RestartFacts,
+        block_time: u64,
+    ) -> Option<Duration> {
+        let keys = self
+            .last(ACTIVE_KEYS)
+            .filter(|_| !policy.written.signature_wait && policy.has_only_validator_clients())?;
+        facts.find_attestation_wait(keys, block_time)
+    }
+
+    fn find_hang_wait(&self, policy: &Policy, wait: Duration, now: Mono) -> Option<Duration> {
+        let fault = self.past.fault(Signal::Reachable).filter(|_| !policy.written.silence_wait)?;
+        // A step that is due stays so, although its restart closes the port.
+        if fault.needs_step && !self.shows_work_elsewhere(policy, fault.since, now) {
+            return self.waits.of("preset/silent");
+        }
+        let (since, hung_since) = fault.fails_since.zip(self.answers.hung_since)?;
+        let is_proven = self.answers.timed_out_at?.since(hung_since) >= HANG_IS_PROVEN_AFTER
+            && self.has_worked()
+            && !self.shows_work_elsewhere(policy, since, now)
+            // A validator signs however slow its RPC is, so only the chain can show that it has stopped.
+            && (!policy.reads_commits() || self.role.signing.miss.is_some());
+        let failures =
+            list_downtimes(self.past.of_work(), |failure| failure.proven, since.before(PAUSES_COUNT_FOR), now);
+        let pauses: Duration = failures.iter().filter(|(_, until)| *until < since).map(length).sum();
+        Some(wait + pauses).filter(|wait| is_proven && *wait < LONGEST_WAIT)
+    }
+
+    /// Whether the chain, its feed or another of its ports shows work while one port is silent.
+    fn shows_work_elsewhere(&self, policy: &Policy, since: Mono, now: Mono) -> bool {
+        let (values, misses) = (&self.values, self.role.signing.miss.is_some());
+        let feed_age = values.read(Signal::FeedAge, now).known().and_then(|age| age.value.micros());
+        let mut ports = (1..u8::MAX).zip(&policy.sources).filter(|(_, source)| {
+            source.kind.software().is_some() || (matches!(source.kind, SourceKind::Work { .. }) && !misses)
+        });
+        (self.role.signing.is_seen_on_chain && !misses)
+            || feed_age.is_some_and(|age| age / 1_000 < now.since(since).into())
+            || ports.any(|(rank, _)| {
+                values.reported_by(Signal::Reachable, rank, now).is_some_and(|of| of.value.whole() == Some(1))
+            })
     }
 }
 

@@ -332,7 +332,7 @@ fn judge_reports_only_new_states_and_findings() {
     let change = |scene: &mut Scene, at: u64| scene.target.evaluate(&scene.view, Mono(at * 1000));
     let poll = |scene: &mut Scene, at: u64, up: u64| {
         let values = vec![(Signal::Reachable, Ok(Value::Whole(up)))];
-        scene.target.file(
+        scene.target.values.file(
             &Poll { asked_at: Mono(at * 1000), observed_at: Mono(at * 1000), values, ..Poll::default() },
             0,
             15_000,

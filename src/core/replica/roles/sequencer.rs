@@ -1,19 +1,27 @@
 //! A sequencer works while it makes blocks.
 
-use super::{Loss, Observed, Proof, Span, validator::judge_by_polls};
-use crate::signal::{Poll, Progress, slow_block};
+use super::{Kind, Lost};
+use crate::{
+    health::is_syncing,
+    replica::{Loss, Proof, Replica},
+    signal::{Mono, Poll, Progress, Signal, slow_block},
+};
 
 /// op-conductor has moved the work to another sequencer by then (milliseconds).
 const HANDED_OVER_WITHIN: u64 = 20_000;
 
 /// What op-node has last said of itself. It says nothing without `--rpc.enable-admin`.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 pub struct Sequencing {
     /// Whether its flags or its policy say that it is a sequencer.
+    #[serde(skip)]
     pub is_declared: bool,
     pub is_active: Option<bool>,
     /// The last head with which it was active.
+    #[serde(skip)]
     pub active_at: Option<u64>,
+    #[serde(skip)]
     pub has_conductor: bool,
 }
 
@@ -44,15 +52,19 @@ impl Sequencing {
     }
 }
 
-/// No node is ahead of a sequencer that has stopped.
-pub(super) fn find_missing_blocks(observed: &Observed<'_>) -> Option<Span> {
-    judge_by_polls(observed).or_else(|| {
-        let head = observed.find_head().filter(|_| observed.values.heads.progress() != Progress::Gains)?;
-        let span = Span {
-            from: head.since,
-            observed_at: head.until,
-            ..Span::at(Loss::Blocks, Proof::Proven, observed.now)
-        };
-        (head.until.since(head.since) >= observed.sequencing.longest_pause(observed.block_time)).then_some(span)
-    })
+impl Replica {
+    /// Whatever role its policy declares.
+    pub fn is_sequencer(&self) -> bool {
+        self.role.kind == Kind::Sequencer
+            || self.sequencing.is_sequencer()
+            || self.pod.details.setup.sequencer.is_enabled
+    }
+
+    /// No node is ahead of a sequencer that has stopped, so its own head has to show that.
+    pub(super) fn find_missing_blocks(&self, block_time: u64, now: Mono) -> Option<Lost> {
+        let catches_up = is_syncing(&self.values) || self.values.heads.progress() == Progress::Gains;
+        let head = self.find_head(now).filter(|_| !catches_up)?;
+        let loss = Loss { from: head.since, observed_at: head.until, ..Loss::at(Proof::Proven, now) };
+        (head.until.since(head.since) >= self.sequencing.longest_pause(block_time)).then_some((Signal::Head, loss))
+    }
 }

@@ -1,6 +1,6 @@
 //! A validator or a signer works while its counters rise. Times are milliseconds.
 
-use mainstay_resources::policy::StoredCounter;
+use serde::{Deserialize, Serialize};
 
 use crate::{
     policy::WorkMetrics,
@@ -11,25 +11,32 @@ use crate::{
 const SHOWN_WITHIN: u64 = 120_000;
 
 /// The counters of one replica, across its processes: a restart does not end a pause.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 pub struct Counters {
     all: Vec<Counter>,
+    #[serde(skip)]
     pub read_at: Mono,
     /// The first reading of its process.
     started_at: Option<Mono>,
 }
 
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", default)]
 struct Counter {
     last: CounterReading,
     is_due: bool,
     /// The head and the counter's own sign of progress when time was last added to the pause, and the time since.
+    #[serde(skip)]
     progress: (Option<u64>, Option<u64>),
+    #[serde(skip)]
     pending: u64,
     pause: u64,
     /// The same while the counter is not on the page. It may have another name in this release, so that proves nothing.
+    #[serde(skip)]
     absent_for: u64,
     /// A time after which it has risen.
+    #[serde(skip)]
     rose_at: Option<Mono>,
 }
 
@@ -77,26 +84,6 @@ impl Counters {
                 counter.add_pending_time(head);
             }
         }
-    }
-
-    /// Empty unless one has stood for more than a pause.
-    pub fn store(&self) -> Vec<StoredCounter> {
-        let store = |counter: &Counter| StoredCounter {
-            count: counter.last.count.filter(|_| counter.is_due).map(u64::cast_signed),
-            pause: counter.pause.cast_signed(),
-        };
-        self.all.iter().filter(|_| self.find_pause() >= Some(super::PAUSE / 2)).map(store).collect()
-    }
-
-    /// A pause goes on if the first reading has the same count.
-    pub fn load(stored: &[StoredCounter], now: Mono) -> Self {
-        let load = |stored: &StoredCounter| Counter {
-            last: CounterReading { count: stored.count.map(i64::unsigned_abs), ..CounterReading::default() },
-            is_due: stored.count.is_some(),
-            pause: stored.pause.unsigned_abs(),
-            ..Counter::default()
-        };
-        Self { all: stored.iter().map(load).collect(), read_at: now, started_at: Some(Mono(0)) }
     }
 
     fn list_due(&self) -> impl Iterator<Item = &Counter> {
