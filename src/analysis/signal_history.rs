@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::{
-    fleet::Watched,
     health::HealthState,
     policy::{Condition, Key, Policy},
     signal::{Mono, SIGNALS, Signal, Unit},
+    views::Watched,
 };
 
 use crate::foresight::{float, whole};
@@ -93,13 +93,13 @@ impl SignalHistory {
         let is_search_due = history.searched_at.is_none_or(|at| now.since(at) >= COARSE);
         let mut searched = 0;
         for target in targets {
-            let (slot, is_healthy) = (target.slot(), target.health().kind == HealthState::Healthy);
+            let (slot, is_healthy) = (&*target.name, target.health.kind == HealthState::Healthy);
             // The pods of a policy run the same software, so a few show which signals it has.
-            if is_search_due && searched < 3 && target.health().kind != HealthState::Unknown {
+            if is_search_due && searched < 3 && target.health.kind != HealthState::Unknown {
                 history.add_signals(policy, &target);
                 (searched, history.searched_at) = (searched + 1, Some(now));
             }
-            let replica = history.replicas.entry(slot).or_insert_with(|| {
+            let replica = history.replicas.entry(slot.into()).or_insert_with(|| {
                 let is_fine = self.fine < MOST_FINE;
                 self.fine += usize::from(is_fine);
                 ReplicaHistory::new(if is_fine { FINE } else { COARSE })

@@ -9,7 +9,7 @@ use kube::{
     api::{ListParams, PostParams},
 };
 use mainstay_core::{
-    fleet::assign_replicas,
+    plan::assign_replicas,
     plan::{Step, steps::About},
     pod::PodView,
     policy::{self, Policy},
@@ -207,7 +207,7 @@ mod tests {
     use serde_json::{Value, json};
 
     use super::*;
-    use mainstay_core::{remediation::entry::unlawful, snapshot::TargetFacts};
+    use mainstay_core::{facts::TargetFacts, remediation::entry::unlawful};
     use mainstay_resources::Family;
 
     fn policy(remediation: &Value) -> Policy {

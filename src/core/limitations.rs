@@ -22,11 +22,12 @@ use mainstay_resources::{
 };
 
 use crate::{
+    facts::PodFacts,
     plan::{DecisionContext, Guard, Step, all, guards_of, steps::Right},
     pod::{Place, Services},
     policy::{NetworkPlan, Policy, Rule, SourceKind, reads_ibc, required_healthy},
     signal::{Mono, Signal},
-    snapshot::{PodFacts, TargetSnapshot},
+    snapshot::Target,
 };
 
 /// A new pod may take this long to be polled (milliseconds).
@@ -64,7 +65,7 @@ pub struct Cluster<'a> {
 }
 
 impl Cluster<'_> {
-    fn targets(&self) -> &[TargetSnapshot] {
+    fn targets(&self) -> &[Target] {
         &self.decisions.snapshot().targets
     }
 }
@@ -240,7 +241,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
     if targets.is_empty() {
         return add(NoPods, "spec.selector", "it selects no pod");
     }
-    let is_polled = |target: &TargetSnapshot| cluster.now.since(target.facts.first_seen) >= POLLED_WITHIN;
+    let is_polled = |target: &Target| cluster.now.since(target.facts.first_seen) >= POLLED_WITHIN;
     if !cluster.any_answered && !policy.sources.is_empty() && targets.iter().any(is_polled) {
         let message = "no pod has answered yet, so none is restarted: check the port, that the node listens on the \
                        pod's address, and that NetworkPolicies admit Mainstay";
@@ -285,7 +286,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         }
     }
     // Pods that the guards cannot tell apart are asked about once.
-    let mut kinds = BTreeMap::<_, Vec<&TargetSnapshot>>::new();
+    let mut kinds = BTreeMap::<_, Vec<&Target>>::new();
     for target in targets {
         let PodFacts::Present(pod) = &target.live.pod else { continue };
         let takes_part = pod.rotation.place != Place::Nowhere;
@@ -312,12 +313,7 @@ fn pods(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
 }
 
 /// Why a guard would block a step whatever the fault is.
-fn standing_obstacle(
-    policy: &Policy,
-    cluster: &Cluster<'_>,
-    target: &TargetSnapshot,
-    step: Step,
-) -> Option<String> {
+fn standing_obstacle(policy: &Policy, cluster: &Cluster<'_>, target: &Target, step: Step) -> Option<String> {
     let mut live = target.live.clone();
     let PodFacts::Present(pod) = &mut live.pod else { return None };
     let standing: &[Guard] = if step == Step::Restart {
@@ -400,7 +396,7 @@ mod tests {
         let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
         let decisions =
             &DecisionContext::new(&snapshot, "a/b", NetworkLedgerSpec::default(), Hours::default(), own, now);
-        let nodes = fleet.count_nodes(&policy);
+        let nodes = fleet.scope(&Key::of(&policy), now).unwrap().count_nodes();
         let mut cluster = Cluster {
             needs: &[],
             granted: &[],

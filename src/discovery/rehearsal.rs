@@ -8,6 +8,7 @@ use mainstay_core::{
     plan::{DecisionContext, Hours, OwnFacts},
     policy::{Key, validate, validate_network},
     signal::{Mono, Now, Server, Wall},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
     Network, NetworkLedgerSpec, NodeHealthPolicy,
@@ -37,7 +38,7 @@ pub(crate) fn predict_protection(
         .map(|ordinal| serde_json::from_value(describe_pod(workload, ordinal)).ok().map(Arc::new));
     let mut fleet = Fleet::default();
     fleet.sync(vec![plan.clone()], vec![policy.clone()], &pods.collect::<Option<Vec<_>>>()?, NOW.mono, NOW.mono);
-    let snapshot = fleet.snapshot(&Key::of(&policy), NOW.mono, NOW.server)?;
+    let snapshot = PolicySnapshot::take(&fleet, &Key::of(&policy), &[], NOW)?;
     let own = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
     let decisions = &DecisionContext::new(&snapshot, "", NetworkLedgerSpec::default(), Hours::default(), own, NOW);
     let budgets = inventory

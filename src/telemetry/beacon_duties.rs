@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::fleet::{LiveKeys, Proposals};
+use mainstay_core::{fleet::Proposals, keys::LiveKeys};
 use serde::Deserialize;
 use serde_json::json;
 

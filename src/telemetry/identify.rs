@@ -219,7 +219,7 @@ impl Session<'_> {
         let genesis = self.call::<Value>("getGenesisHash", json!([])).await?;
         let Some(genesis) = genesis.as_str() else { return Ok(None) };
         let mut answer = Identity {
-            block_time: Some(mainstay_core::fleet::SOLANA_SLOT),
+            block_time: Some(mainstay_core::keys::SOLANA_SLOT),
             ..Identity::of(Software::Solana, genesis)
         };
         let identity = self.try_call("getIdentity", json!([])).await;

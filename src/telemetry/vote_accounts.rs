@@ -6,7 +6,8 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::{
-    fleet::{LastVote, LastVotes, Proposals, VOTE_LANDS_WITHIN},
+    fleet::Proposals,
+    keys::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
     signal::Mono,
 };
 use serde::Deserialize;

@@ -3,7 +3,7 @@
 
 use std::collections::VecDeque;
 
-use mainstay_core::fleet::VOTE_LANDS_WITHIN;
+use mainstay_core::keys::VOTE_LANDS_WITHIN;
 
 /// A minute of slots.
 const SPAN: u64 = 150;

@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use mainstay_core::{
-    fleet::{Fleet, TargetKey, Watched},
+    facts::NetworkSnapshot,
+    fleet::{Fleet, TargetKey},
     health::HealthState,
     policy::{Condition, Key, Policy},
     signal::{Now, Signal, Wall},
-    snapshot::NetworkSnapshot,
+    views::Watched,
 };
 use mainstay_resources::policy::Anomalies;
 
@@ -130,11 +131,11 @@ impl Target for Watched<'_> {
     }
 
     fn wallets(&self) -> &[(String, i64)] {
-        self.balances()
+        &self.values.balances
     }
 
     fn is_settled(&self, at: i64) -> bool {
-        self.health().kind == HealthState::Healthy
+        self.health.kind == HealthState::Healthy
             && self.read(Signal::Syncing).whole() != Some(1)
             && self.pod.running_since.is_none_or(|since| at - since.0 >= Replicas::STARTS_FOR)
     }

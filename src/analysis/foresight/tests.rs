@@ -181,7 +181,7 @@ impl Rig {
         self.fleet.file(&TargetKey { policy: key(), uid: self.uid.into() }, "s", &poll, mono);
         self.foresight.observe(&mut self.fleet, &self.policy, Now { mono, wall: Wall(at), server: Server(at) });
         self.fleet.tick(mono);
-        self.fleet.watched(&key(), mono).next().unwrap().health().clone()
+        self.fleet.watched(&key(), mono).next().unwrap().health.clone()
     }
 
     fn warm() -> Self {

@@ -2,9 +2,9 @@
 
 use mainstay_core::{
     cause::describe_caution,
+    facts::{NetworkSnapshot, OwnHalt},
     incident::make_id,
     signal::{Mono, Now, words::number},
-    snapshot::{NetworkSnapshot, OwnHalt},
 };
 use mainstay_resources::{
     Condition, IncidentStatus,

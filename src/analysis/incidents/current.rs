@@ -10,7 +10,7 @@ use mainstay_core::{
     plan::{Decision, Outlook},
     policy::Policy,
     signal::{Mono, Now, text::abbreviate},
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 use mainstay_resources::{
     FailoverGroup, IncidentStatus, NodeRemediation, Phase, Time,
@@ -49,7 +49,7 @@ pub struct PolicyOutages<'a> {
 #[derive(Clone, Copy, Debug)]
 pub struct Progress<'a> {
     pub handling: Handling,
-    pub target: Option<&'a TargetSnapshot>,
+    pub target: Option<&'a Target>,
     pub decision: Option<&'a Decision>,
     pub outlook: Option<&'a Outlook>,
     /// Its remediation that has not ended, unless that is a page.

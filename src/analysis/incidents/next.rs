@@ -2,13 +2,13 @@
 
 use jiff::Timestamp;
 use mainstay_core::{
+    facts::PodFacts,
     health::HealthState,
     incident::{Handling, Outage},
     plan::{Decision, Guard, Refusal, Step},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
-    snapshot::PodFacts,
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 use mainstay_resources::{
     NodeRemediation, Phase,
@@ -216,7 +216,7 @@ impl Situation<'_> {
     }
 
     /// No rule that leads to a step fires.
-    fn explain_wait(&self, target: &TargetSnapshot) -> Next {
+    fn explain_wait(&self, target: &Target) -> Next {
         let health = &target.facts.health;
         let breaches = || health.critical().filter(|finding| !finding.clearing);
         if health.kind == HealthState::Unknown && !self.outage.progresses {
@@ -229,7 +229,7 @@ impl Situation<'_> {
             match self.policy.rules.iter().find(|rule| rule.name == finding.rule)?.trigger {
                 Trigger::For(hold) => {
                     let at = finding.breach_since.plus(hold);
-                    let short = target.hang_wait.filter(|_| finding.rule == SILENT);
+                    let short = target.waits.of("preset/silent").filter(|_| finding.rule == SILENT);
                     Some(short.map_or(at, |wait| at.min(finding.breach_since.after(wait))))
                 }
                 Trigger::Samples { .. } => None,
@@ -251,7 +251,7 @@ impl Situation<'_> {
             (step.spec().words.noun, if step == Step::Reroute { leaves_at } else { fires_at.min() });
         let mut forbidden = self.progress.outlook.iter().flat_map(|outlook| &outlook.forbidden);
         let order = forbidden.find(|(of, order)| *of == step && (order.until.is_none() || order.until > due_at));
-        let may_prove_a_hang = target.hang_wait.is_none()
+        let may_prove_a_hang = target.waits.of("preset/silent").is_none()
             && !self.policy.serves_clients()
             && breaches().any(|finding| finding.rule == SILENT);
         let (activity, text, at) = match order {

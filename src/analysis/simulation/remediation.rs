@@ -1,6 +1,7 @@
 //! The remediations of the simulation: performs what the executor returns, as the controller does.
 
 use mainstay_core::{
+    facts::PodFacts,
     plan::{
         Approval, DecisionContext, Guard, Step, all,
         ledger::{self, Ask, Claim},
@@ -9,7 +10,7 @@ use mainstay_core::{
     policy::Policy,
     remediation::{Effect, End, Event, Executor, LockOutcome, Observation, Order, Outcome, Progress, entry},
     signal::{Now, Server},
-    snapshot::{PodFacts, PolicySnapshot},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase, RemediationRef};
 
@@ -34,7 +35,7 @@ pub(super) struct Surroundings<'a, Act, See> {
     pub ledger: &'a mut NetworkLedgerSpec,
     pub snapshot: &'a PolicySnapshot,
     /// The result of a live read of the pod.
-    pub live: mainstay_core::snapshot::Live,
+    pub live: mainstay_core::facts::Live,
     pub hours: &'a mainstay_core::plan::Hours,
     pub own: mainstay_core::plan::OwnFacts,
     pub now: Now,

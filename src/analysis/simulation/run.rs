@@ -6,17 +6,17 @@ use std::{
 };
 
 use mainstay_core::{
+    facts::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, Stop, TargetFacts, WorkloadFacts},
     fleet::{Fleet, TargetKey, Touched},
     health::HealthState,
+    incident::Observations,
     incident::{Handling, Obstacle, Outages},
+    plan::verification::observe,
     plan::{Decision, DecisionContext, Facts, Guard, Hours, OwnFacts, Step, ledger, propose},
     pod::{PodView, ServiceFacts, Services},
     policy::{Key, NetworkPlan, POD_STALE_AFTER, Policy, Selector},
     signal::{Mono, Now, Server, Wall},
-    snapshot::{
-        CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PolicySnapshot, Stop, TargetFacts,
-        TargetSnapshot, WorkloadFacts,
-    },
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase};
 
@@ -123,7 +123,7 @@ impl Play {
 
     /// Polls all sources and evaluates the rules. Returns the snapshot for the decisions of this round.
     fn see<S: Stage>(&mut self, stage: &S) -> Option<PolicySnapshot> {
-        let Now { mono, server, .. } = self.now();
+        let mono = self.now().mono;
         let pods = stage.pods();
         let (known, synced_at) = &self.synced;
         if *known != pods || self.at >= synced_at + POD_STALE_AFTER / 3 {
@@ -143,8 +143,8 @@ impl Play {
             }
         }
         self.fleet.tick(mono);
-        let mut snapshot = self.fleet.snapshot(&self.key, mono, server)?;
-        let (seen, now) = (self.fleet.observations(&snapshot, mono), self.now());
+        let mut snapshot = PolicySnapshot::take(&self.fleet, &self.key, &[], self.now())?;
+        let (seen, now) = (Observations::of(&self.fleet, &snapshot, mono), self.now());
         self.outages.observe(&mut snapshot, &seen, now);
         for target in &snapshot.targets {
             let health = &target.facts.health;
@@ -185,7 +185,9 @@ impl Play {
                 own: OWN,
                 now,
                 act: |pod: &str, step: Step| stage.act(pod, step),
-                see: |slot: &str, former: &str| fleet.observe(key, slot, former, false, now.mono),
+                see: |slot: &str, former: &str| {
+                    observe(fleet.scope(key, now), |scope| scope.find_successor(slot, former, false), None)
+                },
             };
             let before = running.phase;
             running.go_on(&mut around);
@@ -305,7 +307,7 @@ fn list_serving(stage: &impl Stage) -> (BTreeMap<String, bool>, usize) {
 }
 
 /// The result of a live read: the data of the cache, and one Service that selects all pods of the stage.
-fn live(known: Option<&TargetSnapshot>, (stays, count): &(BTreeMap<String, bool>, usize), slot: &str) -> Live {
+fn live(known: Option<&Target>, (stays, count): &(BTreeMap<String, bool>, usize), slot: &str) -> Live {
     let others = count - usize::from(stays.get(slot) == Some(&true));
     let service = ServiceFacts {
         name: "simulated".into(),

@@ -1,14 +1,20 @@
 //! Which policies are evaluated: those that their network allows, as far as the memory of this process suffices. It is
 //! divided between namespaces, so that many policies in one do not end the monitoring of another.
 
-use std::{cmp::Reverse, collections::BTreeMap, fmt, sync::Arc};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    sync::Arc,
+};
 
 use mainstay_resources::reported::ConditionReason;
 
-use super::{Fleet, pod_index::PodIndex};
+use super::Fleet;
 use crate::{
     pod::PodView,
     policy::{Key, Policy, SourceKind},
+    signal::Mono,
 };
 
 /// Memory (bytes) for one policy, for each IBC channel that it reads, for one target with its pod, for each of its sources, and for
@@ -161,6 +167,90 @@ fn share(mut needed: Vec<u64>, all: u64) -> u64 {
     u64::MAX
 }
 
+/// Namespace, label and value. The empty label has all pods of the namespace.
+type Label<'a> = (&'a str, &'a str, &'a str);
+
+struct PodIndex<'a>(BTreeMap<Label<'a>, Vec<&'a Arc<PodView>>>);
+
+impl<'a> PodIndex<'a> {
+    pub fn new(pods: &'a [Arc<PodView>], policies: &[Policy]) -> Self {
+        let used: BTreeSet<_> =
+            policies.iter().flat_map(|policy| policy.selector.required()).map(|(key, _)| key).collect();
+        let mut index = BTreeMap::<_, Vec<_>>::new();
+        for pod in pods.iter().filter(|pod| !pod.finished || pod.blocks_its_replacement()) {
+            let labels = pod.labels.iter().map(|(key, value)| (key.as_str(), value.as_str()));
+            for (key, value) in labels.filter(|(key, _)| used.contains(key)).chain([("", "")]) {
+                index.entry((pod.namespace.as_str(), key, value)).or_default().push(pod);
+            }
+        }
+        Self(index)
+    }
+
+    pub fn selected_by(&self, policy: &Policy) -> Vec<&'a Arc<PodView>> {
+        let with =
+            |key, value| self.0.get(&(policy.id.namespace.as_str(), key, value)).map_or(&[][..], Vec::as_slice);
+        let choices = policy
+            .selector
+            .required()
+            .map(|(key, values)| values.iter().map(|value| with(key, value.as_str())).collect());
+        let fewest = choices
+            .chain([vec![with("", "")]])
+            .min_by_key(|lists| lists.iter().map(|pods| pods.len()).sum::<usize>());
+        fewest
+            .into_iter()
+            .flatten()
+            .flatten()
+            .copied()
+            .filter(|pod| policy.selector.matches(&pod.labels))
+            .collect()
+    }
+}
+
+/// A target is new for this long (milliseconds).
+pub const GROWTH: u64 = 600_000;
+
+/// Targets found within this time (milliseconds) after their policy are not new.
+const SETTLED: u64 = 60_000;
+/// Counts that change faster than this (milliseconds) are merged into the larger one.
+const APART: u64 = 5_000;
+
+/// The latest numbers of targets, each with the time from which it applied.
+#[derive(Debug, Default)]
+pub(crate) struct Sizes(Vec<(Mono, u32)>);
+
+impl Sizes {
+    pub fn note(&mut self, count: u32, now: Mono) {
+        match self.0.last_mut() {
+            Some((_, last)) if *last == count => {}
+            Some((at, last)) if now.since(*at) < APART => *last = count.max(*last),
+            _ => self.0.push((now, count)),
+        }
+        // Counts that ended before the period that `grown` looks at.
+        let old = self.0.iter().skip(1).take_while(|(at, _)| now.since(*at) > 2 * GROWTH).count();
+        self.0.drain(..old);
+    }
+
+    /// How many more targets there are than ten minutes ago, or than shortly after the policy was first seen. The comparison
+    /// is with the maximum of the ten minutes before that, so that recreated pods do not count as new, however long that
+    /// took.
+    pub fn grown(&self, since: Mono, now: Mono) -> u32 {
+        let settled = since.plus(SETTLED);
+        if now < settled {
+            return 0;
+        }
+        let then = Mono(now.0.saturating_sub(GROWTH)).max(settled);
+        let before = Mono(then.0.saturating_sub(GROWTH));
+        let mut most = 0;
+        for (index, (at, count)) in self.0.iter().enumerate() {
+            let ends = self.0.get(index + 1).map_or(Mono(u64::MAX), |(next, _)| *next);
+            if *at <= then && ends > before {
+                most = most.max(*count);
+            }
+        }
+        self.0.last().map_or(0, |(_, count)| count.saturating_sub(most))
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -288,5 +378,53 @@ mod tests {
             matches!(&reading, Reading::Unknown(why) if why.to_string().contains("hostNetwork")),
             "{reading:?}"
         );
+    }
+
+    const MINUTE: u64 = 60_000;
+
+    fn sizes(noted: &[(u64, u32)]) -> Sizes {
+        let mut sizes = Sizes::default();
+        for (minute, count) in noted {
+            sizes.note(*count, Mono(minute * MINUTE));
+        }
+        sizes
+    }
+
+    fn grown(noted: &[(u64, u32)], minute: u64) -> u32 {
+        sizes(noted).grown(Mono(0), Mono(minute * MINUTE))
+    }
+
+    #[test]
+    fn targets_found_with_a_new_policy_are_not_new() {
+        assert_eq!(grown(&[(0, 40)], 0), 0);
+        assert_eq!(grown(&[(0, 40)], 2), 0);
+    }
+
+    #[test]
+    fn later_targets_are_new_for_ten_minutes() {
+        let widened = [(0, 2), (30, 22)];
+        assert_eq!((grown(&widened, 30), grown(&widened, 39), grown(&widened, 40)), (20, 20, 0));
+    }
+
+    #[test]
+    fn recreated_pods_are_not_new() {
+        let rollout = [(0, 5), (30, 4), (31, 5), (32, 4), (33, 5)];
+        assert!((30..60).all(|minute| grown(&rollout, minute) == 0));
+        let recreated = [(0, 5), (30, 0), (34, 5)];
+        assert!((34..60).all(|minute| grown(&recreated, minute) == 0), "not even after minutes without a pod");
+    }
+
+    #[test]
+    fn fleet_reduced_long_ago_counts_as_growing_again() {
+        assert_eq!(grown(&[(0, 20), (10, 2), (60, 20)], 61), 18);
+    }
+
+    #[test]
+    fn flapping_count_uses_little_memory() {
+        let mut sizes = Sizes::default();
+        for second in 0..36_000 {
+            sizes.note(3 + second % 2, Mono(u64::from(second) * 1000));
+        }
+        assert!(sizes.0.len() <= 256, "{}", sizes.0.len());
     }
 }

@@ -1,215 +1,56 @@
-//! The fleet state of this process: networks, policies, targets, their latest samples and their health.
+//! PURE. The networks, policies and replicas of this process, and which of them belong together.
 //!
-//! Plain data behind one lock, without clock or I/O, so that tests can drive it as the operator process does. Every replica
-//! keeps one; only the leader acts on it.
+//! Plain data behind one lock, so that tests can drive it as the operator does. Every process keeps one; only the leader acts on it.
+//! Questions about one policy or one replica go through a [`Scope`] or a [`Member`].
+
+mod admission;
+mod halts;
+mod keys;
+mod members;
+mod networks;
+mod partners;
+mod polls;
+mod probes;
+mod records;
+#[cfg(any(test, feature = "testing"))]
+#[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
+pub mod testing;
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
-use crate::replica::{Past, PolicyAnswers, Replica, roles::UnexecutedBlock};
-use admission::Selected;
-
-use liveness::Liveness;
+use derive_more::Deref;
 use mainstay_resources::{
-    Family,
-    policy::{ReplicaRecord, Role},
+    Family, NodeRemediation,
+    policy::{LatePacket, ReplicaRecord},
 };
 
-use port_search::PolledSources;
-use seen::seen;
-use signatures::Signatures;
-use sizes::Sizes;
-
-use votes::view;
-
+use self::{admission::Sizes, probes::PolledSources};
 use crate::{
-    chain::{Chain, MANY_NODES, NetworkView, Seen},
+    chain::{Chain, NetworkView},
     health::HealthState,
-    plan::steps::Right,
+    journal::{Journal, acted_at},
+    keys::{Liveness, SOLANA_SLOT, Signatures},
     pod::PodView,
-    policy::{Key, NetworkPlan, Policy},
-    replica::roles::ExpectedDuties,
-    signal::{Mono, Poll, Unknown},
+    policy::{Key, NetworkPlan, Policy, Right},
+    replica::{Past, PolicyAnswers, Replica, RestartFacts, roles::ExpectedDuties},
+    signal::{Mono, Now, Server, Signal},
 };
 
-mod admission;
-
-mod attesting;
-mod chain_facts;
-mod chain_pods;
-mod claims;
-mod disks;
-mod doubt;
-mod duties;
-
-mod grace;
-mod group_rollouts;
-mod halts;
-
-mod inspection;
-mod labelling;
-mod lists;
-mod liveness;
-mod lost_duties;
-mod members;
-mod migrate;
-mod needs;
-mod networks;
-mod observers;
-mod pauses;
-mod peers;
-mod pod_index;
-mod port_search;
-mod priority;
-mod probes;
-
-mod quorums;
-mod recorded_polls;
-mod recurrence;
-
-mod releases;
-mod removal;
-mod replacements;
-mod replica_records;
-mod replicas;
-mod results;
-mod rollouts;
-mod seen;
-mod sequencers;
-mod shared_signers;
-mod signatures;
-mod signers;
-mod sizes;
-#[cfg(test)]
-mod skipped_slot_tests;
-mod skipped_upgrades;
-mod snapshot;
-mod standby;
-
-mod stored;
-mod symptoms;
-mod sync;
-#[cfg(any(test, feature = "testing"))]
-#[allow(clippy::unwrap_used, clippy::missing_panics_doc)]
-pub mod testing;
-mod trigger_facts;
-mod upgrade_stops;
-#[cfg(test)]
-mod upgrade_tests;
-mod upgrades;
-mod upstreams;
-mod validators;
-mod verification;
-mod votes;
-#[cfg(test)]
-mod wait_tests;
-mod waits;
-mod watched;
-
-pub use admission::{Excluded, Memory};
-pub use chain_pods::ChainPod;
-pub use disks::{DISK_STALE_AFTER, NoDiskSignal};
-pub use duties::{Proposals, ScheduleRequest};
-pub use grace::SHORT_GRACE;
-pub use liveness::{LIVENESS_EVERY, LiveKeys};
-pub use observers::{KeyRequest, Observer, SOLANA_SLOT};
-pub use port_search::{PortSearch, SearchedPod};
-pub use probes::{ProbedNetwork, Wanted};
-pub use replicas::{Replicas, assign_replicas};
-pub use rollouts::{TEMPLATES_EVERY, Template};
-pub use signatures::{
-    CommitRequest, Votes,
-    pulse::Beat,
-    usual_absence::count_chance_misses,
-    vote_accounts::{LastVote, LastVotes, VOTE_LANDS_WITHIN},
-};
-pub use stored::State;
-pub use watched::Watched;
-
-/// Longest time between two evaluations of a target (milliseconds): its view of the network changes with others' polls.
-const EVALUATE_EVERY: u64 = 1_000;
-/// In a policy with [`MANY_NODES`], those without a finding are evaluated when the network's head changes, after their own polls,
-/// and else only this often (milliseconds).
-const EVALUATE_MANY_EVERY: u64 = 10_000;
+pub use admission::{Excluded, GROWTH, Memory};
+pub use keys::{CommitRequest, KeyRequest, Observer, Proposals};
+pub use networks::ChainPod;
+pub(crate) use partners::{Link, Partners, RECOVERS_WITHIN, ordinal};
+pub use polls::{DISK_STALE_AFTER, WAITS_FOR_PREFERRED};
+pub use probes::{PortSearch, ProbedNetwork, SearchedPod, Wanted};
 
 /// A target: one pod under one policy.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TargetKey {
     pub policy: Key,
     pub uid: String,
-}
-
-#[derive(Debug, Default)]
-pub struct Fleet {
-    networks: BTreeMap<String, NetworkEntry>,
-    policies: BTreeMap<Key, PolicyEntry>,
-    /// Valid policies that are not evaluated.
-    excluded: BTreeMap<Key, Excluded>,
-    /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
-    selecting: BTreeMap<String, Vec<Key>>,
-    urgent_policies: BTreeSet<Key>,
-    /// By namespace and pod.
-    standbys: BTreeSet<Key>,
-    /// The policies that have a ready proxy.
-    proxied: BTreeSet<Key>,
-    group_members: BTreeSet<Key>,
-    /// By policy with `addLabel`: the workloads of which a pod has had the label.
-    labelled_workloads: BTreeMap<Key, BTreeSet<String>>,
-    /// By policy.
-    pauses: BTreeMap<Key, pauses::Pauses>,
-    memory: Memory,
-    granted: Vec<Right>,
-}
-
-#[derive(Debug)]
-struct NetworkEntry {
-    plan: Arc<NetworkPlan>,
-    chain: Chain,
-    own_halt: Option<halts::KnownHalt>,
-}
-
-#[derive(Debug)]
-struct PolicyEntry {
-    policy: Arc<Policy>,
-    /// The rank of the source whose heads are votes; kept because every poll needs it.
-    voting: Option<u8>,
-    /// Whether its pods have their heads from the full nodes that they need, and so no vote of their own.
-    only_follows: bool,
-    /// When this process first saw it, and when any did.
-    since: Mono,
-    watched_since: Mono,
-    /// When the process before stored its history, or else `since`.
-    unwatched_since: Mono,
-    /// Whether its stored history has been read.
-    is_resumed: bool,
-    /// The network's head at the last tick.
-    head: Option<u64>,
-    answers: PolicyAnswers,
-    polled_sources: PolledSources,
-    targets: BTreeMap<String, Box<Replica>>,
-    /// Their pods in the order of the cache, and when the state of all was last confirmed.
-    pods: Vec<Arc<PodView>>,
-    confirmed_at: Mono,
-    /// The number of its targets over time.
-    sizes: Sizes,
-    signatures: Signatures,
-    liveness: Liveness,
-    expected_duties: ExpectedDuties,
-
-    voting_powers: halts::VotingPowers,
-    /// The replicas that have no pod at the moment, each with the end of its last.
-    between_pods: BTreeMap<String, (Past, Mono)>,
-    /// Those of its validators, and when they were read.
-    proposals: Option<(Proposals, Mono)>,
-    /// The replicas that have ever shown a signing key.
-    signers: BTreeSet<String>,
-
-    /// By the name of their pods.
-    records: BTreeMap<String, ReplicaRecord>,
-    late_packet: Option<mainstay_resources::policy::LatePacket>,
-    templates: rollouts::Templates,
 }
 
 /// What a change of the fleet state affected.
@@ -229,6 +70,117 @@ impl Touched {
     }
 }
 
+#[derive(Debug, Default)]
+pub struct Fleet {
+    pub(crate) networks: BTreeMap<String, NetworkEntry>,
+    pub(crate) policies: BTreeMap<Key, PolicyEntry>,
+    /// Valid policies that are not evaluated.
+    excluded: BTreeMap<Key, Excluded>,
+    /// The policies that select each pod (uid), so that a poll does not require a pass over all policies.
+    pub(crate) selecting: BTreeMap<String, Vec<Key>>,
+    urgent_policies: BTreeSet<Key>,
+    /// By namespace and pod.
+    pub(crate) standbys: BTreeSet<Key>,
+    /// The policies that have a ready proxy.
+    proxied: BTreeSet<Key>,
+    pub(crate) group_members: BTreeSet<Key>,
+    /// By policy with `addLabel`: the workloads of which a pod has had the label.
+    pub(crate) labelled_workloads: BTreeMap<Key, BTreeSet<String>>,
+    /// By policy.
+    pauses: BTreeMap<Key, halts::Pauses>,
+    memory: Memory,
+    granted: Vec<Right>,
+}
+
+#[derive(Debug)]
+pub(crate) struct NetworkEntry {
+    pub(crate) plan: Arc<NetworkPlan>,
+    pub(crate) chain: Chain,
+    pub(crate) own_halt: Option<halts::KnownHalt>,
+}
+
+#[derive(Debug)]
+pub(crate) struct PolicyEntry {
+    pub(crate) policy: Arc<Policy>,
+    /// The rank of the source whose heads are votes; kept because every poll needs it.
+    pub(crate) voting: Option<u8>,
+    /// Whether its pods have their heads from the full nodes that they need, and so no vote of their own.
+    pub(crate) only_follows: bool,
+    /// When this process first saw it, and when any did.
+    pub(crate) since: Mono,
+    pub(crate) watched_since: Mono,
+    /// When the process before stored its state, or else `since`.
+    pub(crate) unwatched_since: Mono,
+    /// Whether its stored state has been read.
+    pub(crate) is_resumed: bool,
+    /// The network's head at the last tick.
+    head: Option<u64>,
+    pub(crate) answers: PolicyAnswers,
+    polled_sources: PolledSources,
+    /// By uid. A snapshot shares them until they change.
+    pub(crate) targets: BTreeMap<String, Arc<Replica>>,
+    /// Their pods in the order of the cache, and when the state of all was last confirmed.
+    pods: Vec<Arc<PodView>>,
+    confirmed_at: Mono,
+    /// The number of its targets over time.
+    pub(crate) sizes: Sizes,
+    pub(crate) signatures: Signatures,
+    pub(crate) liveness: Liveness,
+    pub(crate) expected_duties: ExpectedDuties,
+
+    /// By the address of each validator of a `CometBFT` chain.
+    voting_powers: BTreeMap<String, u128>,
+    /// The replicas that have no pod at the moment, each with the end of its last.
+    pub(crate) between_pods: BTreeMap<String, (Past, Mono)>,
+    /// Those of its validators, and when they were read.
+    pub(crate) proposals: Option<(Proposals, Mono)>,
+    /// The replicas that have ever shown a signing key.
+    signers: BTreeSet<String>,
+
+    /// By the name of their pods.
+    pub(crate) records: BTreeMap<String, ReplicaRecord>,
+    pub(crate) late_packet: Option<LatePacket>,
+    pub(crate) templates: Templates,
+}
+
+/// The pod template of a `StatefulSet`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Template {
+    pub revision: String,
+    /// Whether Kubernetes leaves the replacement of pods to others.
+    pub is_on_delete: bool,
+    /// By the name of the container.
+    pub images: BTreeMap<String, String>,
+}
+
+/// The templates of a policy's pods.
+#[derive(Debug, Default)]
+pub(crate) struct Templates {
+    /// By the uid of their `StatefulSet`.
+    pub by_owner: BTreeMap<String, Template>,
+    pub read_at: Option<Mono>,
+    pub changed_at: Mono,
+}
+
+/// A policy in its fleet, at one instant.
+#[derive(Clone, Copy, Debug)]
+pub struct Scope<'a> {
+    pub(crate) fleet: &'a Fleet,
+    pub(crate) entry: &'a PolicyEntry,
+    pub policy: &'a Policy,
+    /// The remediations of its namespace; empty where no question needs them.
+    pub journal: Journal<'a>,
+    pub now: Now,
+}
+
+/// A replica in its fleet, at one instant.
+#[derive(Clone, Copy, Debug, Deref)]
+pub struct Member<'a> {
+    #[deref]
+    pub replica: &'a Replica,
+    pub scope: Scope<'a>,
+}
+
 impl Fleet {
     /// Evaluates as many targets as fit into this memory.
     pub fn within(memory: Memory) -> Self {
@@ -244,164 +196,194 @@ impl Fleet {
         self.granted.contains(&right)
     }
 
-    /// Stores the result of polling a source of a target for all policies that share the probe, counts its vote on the
-    /// network's head, and evaluates its health.
-    pub fn file(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono) -> Touched {
-        let mut touched = Touched::default();
-        let asked = self.policies.get(&key.policy).and_then(|entry| Some((entry, entry.policy.source(source)?)));
-        // The policy no longer has this source.
-        let Some((entry, asked)) = asked else { return touched };
-        let readers: Vec<_> = if asked.kind.is_a_query() {
-            vec![(key.policy.clone(), source.to_owned())]
-        } else {
-            let sharing = self.sharing(&entry.policy, asked, &key.uid);
-            sharing.map(|(policy, source)| (policy.clone(), source.to_owned())).collect()
-        };
-        for (policy, source) in readers {
-            let key = TargetKey { policy, uid: key.uid.clone() };
-            self.store(&key, &source, poll, now, &mut touched);
-            self.evaluate(&key.policy, &key.uid, now, &mut touched);
-        }
-        touched
+    pub fn policy(&self, uid: &str) -> Option<Arc<Policy>> {
+        self.policies.values().map(|entry| &entry.policy).find(|policy| policy.id.uid == uid).cloned()
     }
 
-    /// The same for one policy, without evaluating health.
-    pub fn store(&mut self, key: &TargetKey, source: &str, poll: &Poll, now: Mono, touched: &mut Touched) {
-        let Some(entry) = self.policies.get_mut(&key.policy) else { return };
-        let Some(target) = entry.targets.get_mut(&key.uid) else { return };
-        let (Some(rank), Some(asked)) = (entry.policy.rank(source), entry.policy.source(source)) else { return };
-        let could_serve = upstreams::may_serve(&entry.policy, target);
-        let networks = |name: &str| self.networks.get(name).map(|network| (&*network.plan, &network.chain));
-        let continued = target.note_poll(&entry.policy, (rank, asked), poll, (&mut entry.answers, &networks), now);
-        let poll = continued.as_ref().unwrap_or(poll);
-        if upstreams::may_serve(&entry.policy, target) != could_serve
-            || upstreams::has_wait_just_ended(&entry.policy, target, asked.stale_after(), now)
-        {
-            touched.policies.insert(key.policy.clone());
-        }
-        entry.polled_sources.note(rank, poll);
-        target.membership.due = now;
-        if entry.voting == Some(rank) {
-            if entry.policy.family == Family::EthereumConsensus {
-                let was_lasting = target.optimism.is_lasting();
-                target.optimism.note(poll);
-                touched.policies.extend((target.optimism.is_lasting() != was_lasting).then(|| key.policy.clone()));
-            }
-            let was_halted = target.unexecuted.is_some_and(|block| block.is_halt());
-            target.unexecuted = UnexecutedBlock::after(target.unexecuted, poll);
-            if !was_halted && target.unexecuted.is_some_and(|block| block.is_halt()) {
-                touched.policies.insert(key.policy.clone());
-            }
-            let seen = seen(poll, asked.stale_after());
-            if let Ok(height) = seen.head {
-                target.first_head.get_or_insert(height);
-            }
-            let network = self.networks.get_mut(&entry.policy.network);
-            if let Some(network) = network.filter(|_| *target.membership.voter.policy == entry.policy.id.uid) {
-                // The head of a node that is catching up is not the network's.
-                let head = if entry.only_follows { Err(Unknown::Unsupported) } else { poll.reference_head() };
-                let vote = Seen { head, ..seen };
-                network.chain.own(&target.membership.voter, &vote);
-                if entry.policy.serves_clients() {
-                    network.chain.heed_peers(&target.membership.voter, &vote);
-                }
-                if network.chain.is_due(now) && network.chain.refresh(now) {
-                    touched.networks.insert(entry.policy.network.clone());
-                }
-            }
-        }
-        if entry.policy.role == Role::Validator || entry.policy.counts_work() {
-            self.note_validator_poll(key, source, poll, now);
-            self.note_duties(key, source, poll, now);
-        } else if signers::shows_key(poll) {
-            self.note_signer(&key.uid);
-        }
-        self.follow_waits(key, now);
+    pub fn policies(&self) -> Vec<Key> {
+        self.policies.keys().cloned().collect()
     }
 
-    /// Stores the result of polling a reference outside the cluster.
-    pub fn file_reference(&mut self, network: &str, reference: &str, poll: &Poll, now: Mono) -> Touched {
-        let mut touched = Touched::default();
-        if let Some(entry) = self.networks.get_mut(network) {
-            let seen = Seen { head: poll.reference_head(), ..seen(poll, 0) };
-            entry.chain.reference(reference, &seen);
-            if entry.chain.refresh(now) {
-                touched.networks.insert(network.to_owned());
-            }
-        }
-        touched
+    /// The policies that are evaluated.
+    pub fn evaluated(&self) -> Vec<Arc<Policy>> {
+        self.policies.values().map(|entry| Arc::clone(&entry.policy)).collect()
     }
 
-    /// Heights at which the nodes of each network are compared.
-    pub fn asks(&self) -> Vec<(String, Arc<[u64]>)> {
-        self.networks.iter().map(|(name, entry)| (name.clone(), entry.chain.asks().into())).collect()
+    /// The number of pods that policies select.
+    pub fn size(&self) -> usize {
+        self.selecting.len()
     }
 
-    /// Evaluates the health of the targets that are due: a rule's `for` can end without a new sample.
-    pub fn tick(&mut self, now: Mono) -> Touched {
-        self.tick_after(None, usize::MAX, now).0
+    /// The names and uids of a policy's pods.
+    pub fn pods_of(&self, policy: &Key) -> Vec<(String, String)> {
+        let targets = self.policies.get(policy).into_iter().flat_map(|entry| entry.targets.values());
+        targets.map(|target| (target.pod.name.clone(), target.pod.uid.clone())).collect()
     }
 
-    /// The same in parts. One goes on after the policy `last`, and ends with that in which it has evaluated `most` targets, which it returns.
-    pub fn tick_after(&mut self, last: Option<&Key>, mut most: usize, now: Mono) -> (Touched, Option<Key>) {
-        let mut touched = Touched::default();
-        if last.is_none() {
-            for (name, network) in &mut self.networks {
-                if network.chain.is_overdue(now) && network.chain.refresh(now) {
-                    touched.networks.insert(name.clone());
-                }
-            }
-            self.note_failing_needs(now, &mut touched);
-            self.follow_own_halts(now, &mut touched);
-            self.follow_pauses(now);
-        }
-        for (key, PolicyEntry { policy, targets, head, .. }) in
-            self.policies.iter_mut().skip_while(|(key, _)| Some(*key) <= last)
-        {
-            let current = self.networks.get(&policy.network).and_then(|of| of.chain.head()).map(|of| of.height);
-            let is_one_of_many = targets.len() >= MANY_NODES;
-            let are_all_due = std::mem::replace(head, current) != current && is_one_of_many;
-            for target in targets.values_mut().filter(|target| are_all_due || target.membership.due <= now) {
-                let view = view(&self.networks, policy, &target.membership.voter, now);
-                evaluate(target, (key, is_one_of_many), &view, now, &mut touched);
-                most = most.saturating_sub(1);
-            }
-            if most == 0 {
-                return (touched, Some(key.clone()));
-            }
-        }
-        (touched, None)
+    /// Whether a policy has a pod, or one that is being replaced.
+    pub fn has_replicas(&self, policy: &Key) -> bool {
+        self.policies.get(policy).is_some_and(|entry| !entry.targets.is_empty() || !entry.between_pods.is_empty())
     }
 
-    fn in_namespace<'a>(&'a self, namespace: &'a str) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> {
+    pub fn scope(&self, key: &Key, now: Now) -> Option<Scope<'_>> {
+        Some(self.enter(self.policies.get(key)?, now))
+    }
+
+    pub fn member(&self, key: &Key, uid: &str, now: Now) -> Option<Member<'_>> {
+        self.scope(key, now)?.get(uid)
+    }
+
+    pub(crate) fn scopes(&self, now: Now) -> impl Iterator<Item = Scope<'_>> + Clone {
+        self.policies.values().map(move |entry| self.enter(entry, now))
+    }
+
+    /// A pod (uid) under each policy that selects it.
+    pub fn members_of<'a>(&'a self, uid: &'a str, now: Now) -> impl Iterator<Item = Member<'a>> + Clone {
+        self.selecting.get(uid).into_iter().flatten().filter_map(move |key| self.member(key, uid, now))
+    }
+
+    /// The policies that select a pod (uid).
+    pub fn watching(&self, uid: &str) -> Vec<Key> {
+        self.selecting.get(uid).cloned().unwrap_or_default()
+    }
+
+    /// The other policies of its namespace with the same network, or with one of its pods.
+    pub fn list_related_policies(&self, policy: &Policy) -> BTreeSet<Key> {
+        let of_network =
+            self.in_namespace(&policy.id.namespace).filter(|(_, other)| other.policy.network == policy.network);
+        let pods = self.policies.get(&Key::of(policy)).into_iter().flat_map(|entry| entry.targets.keys());
+        let of_pods = pods.filter_map(|uid| self.selecting.get(uid)).flatten();
+        of_network.map(|(key, _)| key).chain(of_pods).filter(|key| key.name != policy.id.name).cloned().collect()
+    }
+
+    fn enter<'a>(&'a self, entry: &'a PolicyEntry, now: Now) -> Scope<'a> {
+        Scope { fleet: self, entry, policy: &entry.policy, journal: &[], now }
+    }
+
+    pub(crate) fn in_namespace<'a>(
+        &'a self,
+        namespace: &'a str,
+    ) -> impl Iterator<Item = (&'a Key, &'a PolicyEntry)> + Clone {
         let first = Key { namespace: namespace.into(), name: String::new() };
         self.policies.range(first..).take_while(move |(key, _)| key.namespace == namespace)
     }
 
-    fn evaluate(&mut self, key: &Key, uid: &str, now: Mono, touched: &mut Touched) {
-        let Some(entry) = self.policies.get_mut(key) else { return };
-        let is_one_of_many = entry.targets.len() >= MANY_NODES;
-        let Some(target) = entry.targets.get_mut(uid) else { return };
-        let view = view(&self.networks, &entry.policy, &target.membership.voter, now);
-        evaluate(target, (key, is_one_of_many), &view, now, touched);
+    fn replica_mut(&mut self, key: &Key, uid: &str) -> Option<&mut Replica> {
+        self.policies.get_mut(key)?.targets.get_mut(uid).map(Arc::make_mut)
     }
 }
 
-fn evaluate(
-    target: &mut Replica,
-    (key, is_one_of_many): (&Key, bool),
-    view: &NetworkView,
-    now: Mono,
-    touched: &mut Touched,
-) {
-    let (before, has_changed) = (target.health.kind, target.evaluate(view, now));
-    // Steps wait for a block of the chain that is later than the problem.
-    let problem_since = target.health.grounds().map(|finding| finding.breach_since).min();
-    let has_risen = problem_since.zip(view.reference).is_some_and(|(since, head)| head.risen_at > since);
-    if (!std::mem::replace(&mut target.membership.chain_has_risen, has_risen) && has_risen) || has_changed {
-        touched.policies.insert(key.clone());
+impl<'a> Scope<'a> {
+    pub fn get(self, uid: &str) -> Option<Member<'a>> {
+        Some(self.member(self.entry.targets.get(uid)?))
     }
-    touched.turned.extend(Some(target.health.kind).filter(|after| *after != before));
-    let every = if is_one_of_many && target.is_calm() { EVALUATE_MANY_EVERY } else { EVALUATE_EVERY };
-    target.membership.due = now.plus(every).min(target.find_next_deadline().unwrap_or(Mono(u64::MAX)));
+
+    pub(crate) const fn member(self, replica: &'a Replica) -> Member<'a> {
+        Member { replica, scope: self }
+    }
+
+    pub fn members(self) -> impl ExactSizeIterator<Item = Member<'a>> + Clone {
+        self.entry.targets.values().map(move |replica| self.member(replica))
+    }
+
+    /// The policies of its namespace, this one among them.
+    pub(crate) fn beside(self) -> impl Iterator<Item = Self> + Clone {
+        self.fleet.in_namespace(&self.policy.id.namespace).map(move |(_, entry)| self.enter(entry))
+    }
+
+    /// Those of them with the same network.
+    pub(crate) fn neighbours(self) -> impl Iterator<Item = Self> + Clone {
+        self.beside().filter(move |other| other.policy.network == self.policy.network)
+    }
+
+    /// Another policy of its namespace.
+    pub fn named(self, name: &str) -> Option<Self> {
+        let key = Key { namespace: self.policy.id.namespace.clone(), name: name.into() };
+        Some(self.enter(self.fleet.policies.get(&key)?))
+    }
+
+    fn enter(self, entry: &'a PolicyEntry) -> Self {
+        Self { entry, policy: &entry.policy, ..self }
+    }
+
+    pub(crate) fn network(self) -> Option<&'a NetworkEntry> {
+        self.fleet.networks.get(&self.policy.network)
+    }
+
+    /// A Network of Solana may leave its `blockTime` at the default, which is 15 slots.
+    pub(crate) fn block_time(self) -> u64 {
+        let declared = self.network().map_or(0, |network| network.plan.block_time);
+        if self.policy.family == Family::Solana { declared.clamp(1, SOLANA_SLOT) } else { declared }
+    }
+
+    /// Whether other pods do the work of one that fails.
+    pub(crate) fn has_siblings(self) -> bool {
+        (self.policy.serves_clients() && self.entry.targets.len() > 1) || self.policy.escalation.fails_over_first()
+    }
+
+    /// Whether any of its pods has answered this process or an earlier one.
+    pub fn any_answered(self) -> bool {
+        self.entry.answers.ever || self.members().any(|member| member.has_answered())
+    }
+}
+
+impl<'a> Member<'a> {
+    pub const fn policy(self) -> &'a Policy {
+        self.scope.policy
+    }
+
+    pub(crate) const fn now(self) -> Mono {
+        self.scope.now.mono
+    }
+
+    /// Its network without its own vote.
+    pub(crate) fn view(self) -> NetworkView {
+        self.scope.network().map_or_default(|network| network.chain.view(&self.membership.voter, self.now()))
+    }
+
+    /// A number in millionths, also of a derived signal.
+    pub(crate) fn micros(self, signal: Signal) -> Option<i128> {
+        self.read(signal, &self.view(), self.now()).known()?.value.micros()
+    }
+
+    /// Whether it is a member of a failover group in which another one signs.
+    pub(crate) fn is_standby(self) -> bool {
+        self.scope
+            .fleet
+            .standbys
+            .iter()
+            .any(|pod| (&pod.namespace, &pod.name) == (&self.pod.namespace, &self.pod.name))
+    }
+
+    pub(crate) fn is_in_group(self) -> bool {
+        !self.scope.fleet.group_members.is_empty() && self.scope.fleet.group_members.contains(&self.pod.key())
+    }
+
+    pub(crate) fn describe_restart(self) -> RestartFacts {
+        self.replica.describe_restart(self.policy(), self.scope.has_siblings())
+    }
+
+    /// Whether its block was recent at its last answer, whichever process got that.
+    pub(crate) fn had_recent_block(self) -> bool {
+        self.scope.network().is_some_and(|network| network.chain.had_recent_block(&self.membership.voter))
+            || (self.replica.had_recent_block && self.first_head.is_none())
+    }
+
+    /// The remediations of its replica.
+    pub(crate) fn steps(self) -> impl Iterator<Item = &'a NodeRemediation> + Clone {
+        let is_own =
+            move |step: &&NodeRemediation| step.spec.target.slot == self.name && step.serves(&self.policy().id);
+        self.scope.journal.iter().map(AsRef::as_ref).filter(is_own)
+    }
+
+    /// The newest of them that `fits`, and when it acted.
+    pub(crate) fn find_last_step(
+        self,
+        fits: impl Fn(&NodeRemediation) -> bool,
+    ) -> Option<(Server, &'a NodeRemediation)> {
+        self.steps()
+            .filter(|step| fits(step))
+            .filter_map(|step| Some((acted_at(step)?, step)))
+            .max_by_key(|(at, _)| *at)
+    }
 }

@@ -6,8 +6,12 @@ use mainstay_resources::{DecodeStrictly, Family, Network, NodeHealthPolicy};
 use serde_json::{Value, json};
 
 use crate::{
+    fleet::Fleet,
     pod::PodView,
+    policy::Key,
     policy::{NetworkPlan, Policy, validate, validate_network},
+    signal::{Mono, Now, Server, Wall},
+    snapshot::PolicySnapshot,
 };
 
 pub fn network(name: &str, family: &str, admits: &[&str]) -> NetworkPlan {
@@ -31,4 +35,11 @@ pub fn pod(namespace: &str, uid: &str, app: &str) -> Arc<PodView> {
     let pod = json!({"metadata": {"name": uid, "namespace": namespace, "uid": uid, "labels": {"app": app}},
         "spec": {"containers": []}, "status": {"phase": "Running"}});
     Arc::new(serde_json::from_value(pod).unwrap())
+}
+
+impl Fleet {
+    /// With an empty journal.
+    pub fn snapshot(&self, key: &Key, mono: Mono, server: Server) -> Option<PolicySnapshot> {
+        PolicySnapshot::take(self, key, &[], Now { mono, wall: Wall(server.0), server })
+    }
 }

@@ -22,14 +22,15 @@ use replica::State;
 
 use crate::{
     cause::{Cause, Diagnosis, Effect, EffectKind},
+    facts::PodFacts,
     health::{Finding, HealthState},
     pod::Place,
     policy::{Policy, Trigger},
     signal::{Mono, Now},
-    snapshot::{PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
-pub use diagnosis::{Case, SharedFault, Symptoms, diagnose};
+pub use diagnosis::{Case, SharedFault, diagnose};
 pub use id::{TOGETHER, make_id};
 pub use neighbours::Neighbour;
 pub use pages::{Handling, Obstacle, Page, SharedPage};
@@ -101,8 +102,8 @@ pub struct Outages {
 pub struct Observations {
     /// The workloads whose keys failover groups take over, so that the end of their pods is no loss.
     pub replaced_by_groups: BTreeSet<String>,
-    /// By uid, for the targets that are not healthy or are terminating.
-    pub symptoms: BTreeMap<String, Symptoms>,
+    /// The targets (uids) that do not work, and whose replicas have ever shown a signing key.
+    pub signers: BTreeSet<String>,
     pub any_answered: bool,
     /// The replicas of a failover group in which another member signs.
     pub standbys: BTreeSet<String>,
@@ -115,6 +116,37 @@ pub struct Observations {
     /// By pod.
     pub of_other_policies: BTreeMap<String, OtherIncident>,
     pub neighbours: Vec<Neighbour>,
+}
+
+impl Observations {
+    /// The part that needs no request to the API server.
+    pub fn of(fleet: &crate::fleet::Fleet, snapshot: &PolicySnapshot, now: Mono) -> Self {
+        let (policy, key) = (&snapshot.policy, crate::policy::Key::of(&snapshot.policy));
+        let doubtful = snapshot.targets.iter().filter(|target| !target.is_healthy() || target.pod.terminating);
+        // The alert of the Network stands for those of a namespace only if that sees the same.
+        let chain_alert =
+            fleet.network(&policy.network, now).zip(fleet.network_of(policy, now)).and_then(|(network, own)| {
+                if [&network, &own].iter().all(|of| of.upgrade.as_ref().is_some_and(|(_, is_near)| *is_near)) {
+                    Some(Cause::UpgradeNeeded)
+                } else if snapshot.targets.iter().any(|target| target.chain.witnessed_halt.is_some()) {
+                    Some(Cause::ChainHalted)
+                } else if network.stalled_since.and(own.stalled_since).is_some() {
+                    Some(if network.own_halt.is_none() && network.lacks_peers {
+                        Cause::Upstream
+                    } else {
+                        Cause::ChainHalted
+                    })
+                } else {
+                    own.split.filter(|split| !split.had_majority).map(|_| Cause::WrongState)
+                }
+            });
+        Self {
+            signers: doubtful.filter(|of| fleet.has_signed(&key, &of.pod)).map(|of| of.uid.clone()).collect(),
+            any_answered: fleet.scope(&key, Now::of(now)).is_some_and(crate::fleet::Scope::any_answered),
+            chain_alert,
+            ..Self::default()
+        }
+    }
 }
 
 /// The incident that another policy has on the same pod.
@@ -186,7 +218,7 @@ impl Outages {
     pub fn observe(&mut self, snapshot: &mut PolicySnapshot, seen: &Observations, now: Now) {
         let policy = &*std::sync::Arc::clone(&snapshot.policy);
         // No pod returns to its Services while the API server cannot be written.
-        let serves = |target: &&TargetSnapshot| works(policy, target) && target.live.pod.place() != Place::Out;
+        let serves = |target: &&Target| works(policy, target) && target.live.pod.place() != Place::Out;
         let working = snapshot.targets.iter().filter(serves).count();
         self.working = working;
         self.has_worked |= working > 0;
@@ -208,7 +240,7 @@ impl Outages {
         let unpaged =
             self.all().filter(|(_, outage)| !outage.is_paged()).map(|(_, outage)| outage.incident.clone());
         self.unpaged.extend(unpaged.collect::<Vec<_>>());
-        let shared_fault = SharedFault::find(snapshot, &seen.symptoms, now);
+        let shared_fault = SharedFault::find(snapshot, now);
         let difference = diagnosis::Difference::find(snapshot, now.mono);
         let mut chosen = representatives(policy, &snapshot.targets);
         let replaced: BTreeSet<_> = chosen
@@ -232,14 +264,13 @@ impl Outages {
                 self.replicas.insert(slot.clone(), None);
             }
             let Some(entry) = self.replicas.get_mut(slot) else { continue };
-            let symptoms = seen.symptoms.get(&target.facts.uid);
 
             let before = entry.as_ref().map(|outage| outage.current.clone());
-            let case = symptoms.map(|symptoms| Case {
+            let case = (!target.is_healthy() || target.pod.terminating).then(|| Case {
                 policy,
                 target,
-                symptoms,
-                lost_machine: seen.lost_machines.get(&target.node).map(String::as_str),
+                has_signed: seen.signers.contains(&target.uid),
+                lost_machine: seen.lost_machines.get(target.pod.machine()).map(String::as_str),
                 chain_halted: seen.chain_alert == Some(Cause::ChainHalted),
                 shared_fault,
                 difference: difference.as_ref(),
@@ -259,7 +290,7 @@ impl Outages {
             }
             if let Some((case, diagnosis)) = case.zip(diagnosis).filter(|_| !works(policy, target)) {
                 entry.take_if(|outage| outage.has_ended_unseen(&case, &diagnosis));
-                let since = failing_since(target, symptoms, now.mono);
+                let since = failing_since(target, now.mono);
                 let begin = || Box::new(Outage::begin(since, &target.facts.pod, diagnosis.clone()));
                 let outage = entry.get_or_insert_with(begin);
                 outage.note_failure(&case, diagnosis);
@@ -294,11 +325,11 @@ impl Outages {
     /// A replica stays among them until a day has passed without a repair, so that its alert does not end and begin again.
     fn follow_recurring_faults(&mut self, snapshot: &PolicySnapshot) {
         let before = std::mem::take(&mut self.recurring);
-        let recurs = |target: &&TargetSnapshot| {
+        let recurs = |target: &&Target| {
             target
                 .recurrence
                 .as_ref()
-                .is_some_and(|of| of.repairs >= crate::snapshot::RECURRING || before.contains(&target.facts.slot))
+                .is_some_and(|of| of.repairs >= crate::facts::RECURRING || before.contains(&target.facts.slot))
         };
         // During a restart, the replica has no pod.
         let is_away = |replica: &&String| {
@@ -310,9 +341,8 @@ impl Outages {
 
     /// What did not help one replica is not repeated on another that failed with it, for the same cause.
     fn note_useless_restarts(&self, snapshot: &mut PolicySnapshot) {
-        let group = |target: &TargetSnapshot| {
-            self.of(&target.facts.slot).filter(|outage| outage.fails()).map(Outage::group)
-        };
+        let group =
+            |target: &Target| self.of(&target.facts.slot).filter(|outage| outage.fails()).map(Outage::group);
         let tried =
             snapshot.targets.iter().filter(|target| target.facts.restart_has_failed && target.facts.never_healthy);
         let tried: BTreeMap<_, _> =
@@ -326,7 +356,7 @@ impl Outages {
 
     /// The new pod of a Deployment takes over the replica. A pod with a key that cannot end keeps its page under its new name.
     fn follow_left_over_pods(&mut self, snapshot: &PolicySnapshot, replaced: &BTreeSet<&str>) {
-        for TargetSnapshot { facts, .. } in snapshot
+        for Target { facts, .. } in snapshot
             .targets
             .iter()
             .filter(|target| is_terminating(target) && !replaced.contains(target.facts.slot.as_str()))
@@ -353,7 +383,7 @@ impl Outages {
             .filter(|target| missing > 0 && target.pod.details.setup.sequencer.hosts_conductor)
         {
             let quorum =
-                target.facts.quorum.get_or_insert(crate::snapshot::QuorumFacts { threshold: None, others: 0 });
+                target.facts.quorum.get_or_insert(crate::facts::QuorumFacts { threshold: None, others: 0 });
             quorum.threshold = quorum.threshold.max(majority);
         }
     }
@@ -382,7 +412,7 @@ impl Outages {
 }
 
 /// A rule that allows its breach for longer than any outage says by that that the target still works meanwhile.
-fn works(policy: &Policy, target: &TargetSnapshot) -> bool {
+fn works(policy: &Policy, target: &Target) -> bool {
     let is_tolerated = |finding: &Finding| {
         let rule = policy.rules.iter().find(|rule| rule.name == finding.rule);
         finding.severity < Severity::Critical
@@ -397,13 +427,13 @@ fn works(policy: &Policy, target: &TargetSnapshot) -> bool {
         }
 }
 
-fn is_terminating(target: &TargetSnapshot) -> bool {
+fn is_terminating(target: &Target) -> bool {
     matches!(&target.live.pod, PodFacts::Present(pod) if pod.terminating)
 }
 
 /// Whether a pod is only left over, as on a lost machine: its workload has created another since. One with a
 /// key stays an outage, because it may still sign.
-fn is_replaced(snapshot: &PolicySnapshot, target: &TargetSnapshot) -> bool {
+fn is_replaced(snapshot: &PolicySnapshot, target: &Target) -> bool {
     let has_key = matches!(snapshot.policy.role, Role::Validator | Role::Signer);
     if !is_terminating(target) || has_key || target.pod.has_ordinal() {
         return false;
@@ -417,7 +447,7 @@ fn is_replaced(snapshot: &PolicySnapshot, target: &TargetSnapshot) -> bool {
 }
 
 /// For each replica, the position of the pod that stands for it: not one that it replaces, and else one that fails.
-fn representatives<'a>(policy: &Policy, targets: &'a [TargetSnapshot]) -> BTreeMap<&'a str, usize> {
+fn representatives<'a>(policy: &Policy, targets: &'a [Target]) -> BTreeMap<&'a str, usize> {
     let order = |index: usize| (is_terminating(&targets[index]), works(policy, &targets[index]));
     let mut chosen = BTreeMap::new();
     for (index, target) in targets.iter().enumerate() {
@@ -429,13 +459,13 @@ fn representatives<'a>(policy: &Policy, targets: &'a [TargetSnapshot]) -> BTreeM
     chosen
 }
 
-fn failing_since(target: &TargetSnapshot, symptoms: Option<&Symptoms>, now: Mono) -> Mono {
+fn failing_since(target: &Target, now: Mono) -> Mono {
     let health = &target.facts.health;
     if health.kind == HealthState::Healthy {
         return now;
     }
-    let missing_since = symptoms.and_then(|symptoms| symptoms.missing_work?.since);
-    let lost_since = symptoms.and_then(|symptoms| symptoms.past.find_loss_since());
+    let (missing_since, lost_since) =
+        (target.missing_work.and_then(|missing| missing.since), target.past.find_loss_since());
     health
         .critical()
         .map(|finding| finding.breach_since)

@@ -7,11 +7,12 @@ use mainstay_resources::{policy::Role, reported::Cause};
 use super::{Extent, LONGEST_PATIENCE, MINUTE, Observations, Outage, Outages, patience, replica::RECOVERY};
 use crate::{
     cause::Diagnosis,
+    facts::{OutageFacts, PodFacts, TargetFacts},
     health::HealthState,
     health::PAUSE,
     policy::Policy,
     signal::Mono,
-    snapshot::{OutageFacts, PodFacts, PolicySnapshot, TargetFacts, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 /// A step that is due at the same moment as an alert comes first.
@@ -98,13 +99,7 @@ impl Outage {
     }
 
     /// Whether waiting for the deadline is useless; `None` while a step is responsible.
-    fn is_hopeless(
-        &self,
-        handling: Handling,
-        target: Option<&TargetSnapshot>,
-        deadline: Mono,
-        now: Mono,
-    ) -> Option<bool> {
+    fn is_hopeless(&self, handling: Handling, target: Option<&Target>, deadline: Mono, now: Mono) -> Option<bool> {
         let by_handling = match handling {
             Handling::Repairing | Handling::Alerted => return None,
             Handling::Verifying if self.progresses => return None,

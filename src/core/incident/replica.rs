@@ -8,11 +8,11 @@ use super::{
 };
 use crate::{
     cause::{Cause, Diagnosis, Effect},
+    facts::{Start, SyncFacts},
     health::PAUSE,
     incident::Case,
     pod::Place,
     signal::{HeadHistory, Mono, Progress},
-    snapshot::{Start, SyncFacts},
 };
 
 /// An outage is over when the replica has worked for this long without interruption.
@@ -203,20 +203,26 @@ impl Outage {
 
     /// Whether another process of its pod fails for another cause, with a long time in between that no leader has seen.
     pub(super) fn has_ended_unseen(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) -> bool {
-        let pod = &case.symptoms.pod;
+        let pod = &case.target.pod;
         self.last_seen_run.take_if(|(uid, restarts)| (&*uid, *restarts) == (&pod.uid, pod.restarts));
         let is_explained = diagnosis.depth() > 0 && diagnosis.cause != Cause::Unknown && !diagnosis.is_guess;
         self.last_seen_run.take_if(|_| is_explained).is_some() && diagnosis.cause != self.diagnosis.cause
     }
 
     pub(super) fn note_failure(&mut self, case: &Case<'_>, diagnosis: Diagnosis) {
-        let pod = &case.symptoms.pod;
+        let pod = &case.target.pod;
         self.enter(State::Failing, case.now.mono);
         // A poll may fail before the kubelet reports the exit that explains it.
         if self.diagnosis.cause == Cause::Hung && !self.is_paged() && has_not_recovered_from_exit(case) {
             self.diagnosis = diagnosis.clone();
         }
-        self.quote = case.symptoms.quote.clone().or(self.quote.take());
+        self.quote = case
+            .target
+            .inspection
+            .as_ref()
+            .filter(|of| of.read_at > case.target.healthy_at)
+            .and_then(|of| of.quote.clone())
+            .or(self.quote.take());
         self.note_lost_work(case, &diagnosis);
         // What a process shows between its crashes, such as a lack of peers, is their consequence.
         let explains_exit = |found: &Diagnosis| {
@@ -234,7 +240,7 @@ impl Outage {
         };
         // The stall of the pod before it says more than crashes without a known cause.
         let keeps_stall =
-            self.diagnosis.cause == Cause::Stalled && (self.is_paged() || !case.symptoms.has_answered);
+            self.diagnosis.cause == Cause::Stalled && (self.is_paged() || !case.target.has_answered());
         if is_in_a_loop
             && !pod.terminating
             && !explains_exit(&self.diagnosis)
@@ -245,7 +251,7 @@ impl Outage {
         }
         // Catching up is the end of the fault that was paged, and a later partition does not explain a stall.
         let is_no_new_cause = match diagnosis.cause {
-            Cause::Behind => matches!(case.symptoms.trend, Progress::Gains | Progress::Unknown),
+            Cause::Behind => matches!(case.target.values.heads.trend(), Progress::Gains | Progress::Unknown),
             Cause::Configuration => case.shared_fault.is_some() && self.diagnosis.cause == Cause::Stalled,
             _ => false,
         };
@@ -261,7 +267,7 @@ impl Outage {
         self.progresses = !self.keeps_crashing() && self.makes_progress(case);
         let is_in_services = pod.ready && !pod.terminating && case.target.live.pod.place() != Place::Out;
         self.gets_requests = case.policy.role == Role::FullNode && is_in_services;
-        let is_silent = case.symptoms.silent_since.is_some() || pod.terminating || !pod.ready;
+        let is_silent = case.silent_since().is_some() || pod.terminating || !pod.ready;
         self.silent_on = pod.node.clone().filter(|_| is_silent);
         if !matches!(self.page, Page::Notice | Page::Own) {
             self.pod.clone_from(&pod.name);
@@ -278,7 +284,7 @@ impl Outage {
     }
 
     fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
-        let (verdict, policy, facts, now) = (&case.symptoms.past, case.policy, &case.target.facts, case.now.mono);
+        let (verdict, policy, facts, now) = (&case.target.past, case.policy, &case.target.facts, case.now.mono);
         self.is_unreliable = verdict.is_unreliable() || (self.is_unreliable && self.is_paged());
         // Without a reference, a stall shows only after a minute, and each would else count as a pause.
         if let Some(stall) =
@@ -286,7 +292,7 @@ impl Outage {
         {
             self.since = self.since.min(stall.since);
         }
-        self.has_lost_enough = case.symptoms.pod.terminating || verdict.is_worth_a_page(now);
+        self.has_lost_enough = case.target.pod.terminating || verdict.is_worth_a_page(now);
         // The minute lets the log be read, which may name the cause.
         if let Some(first) = find_crash_loop(case)
             .filter(|first| now.since(*first) >= MINUTE || (diagnosis.lasting && self.quote.is_some()))
@@ -297,7 +303,7 @@ impl Outage {
                 || now.since(first) >= REPAIR_DUE_WITHIN;
             self.crashes_in_vain = facts.dependency.is_none()
                 && !policy.escalation.may_end_crashes(!is_ruled_out || !facts.triggers.is_empty());
-            if first.after(case.symptoms.past.sum_downtime(first, now)).plus(PAUSE) < now {
+            if first.after(case.target.past.sum_downtime(first, now)).plus(PAUSE) < now {
                 self.repetition = Some((facts.uid.clone(), Repetition::Crashes));
             }
         } else if self.repetition.is_none() && verdict.keeps_relapsing(now) {
@@ -330,7 +336,7 @@ impl Outage {
     fn makes_progress(&mut self, case: &Case<'_>) -> bool {
         let (facts, now) = (&case.target.facts, case.now.mono);
         let rises = HeadHistory::is_moving(facts.head_risen_at, now) && facts.sync != SyncFacts::Nothing;
-        let catches_up = match case.symptoms.trend {
+        let catches_up = match case.target.values.heads.trend() {
             Progress::Gains => !self.current.lasting && (facts.syncing || self.current.cause == Cause::Behind),
             Progress::Unknown => facts.syncing,
             Progress::InStep => facts.syncing && now.since(facts.head_risen_at) < PAUSE,
@@ -347,7 +353,7 @@ impl Outage {
 
     /// A node has `warmUp` from the end of its init containers, but not anew with each crash or each pod that fails.
     fn start_is_in_time(&mut self, case: &Case<'_>) -> bool {
-        let (pod, now) = (&case.symptoms.pod, case.now.mono);
+        let (pod, now) = (&case.target.pod, case.now.mono);
         if pod.initialises() && pod.restarts == 0 && now.since(self.since) < LONGEST_INITIALISATION {
             self.initialised_at = Some(now);
             return true;

@@ -9,6 +9,7 @@ use super::{Handling, Outage, Outages, Page};
 use crate::{
     cause::{Diagnosis, PodKind},
     fleet::{Fleet, TargetKey, Touched, testing},
+    incident::Observations,
     plan::Refusal,
     pod::PodView,
     policy::{Key, NetworkPlan, Policy, Reference},
@@ -161,7 +162,7 @@ impl Bench {
     fn review(&mut self) {
         let now = self.now();
         let mut snapshot = self.fleet.snapshot(&Key::of(&self.policy), now.mono, now.server).unwrap();
-        let mut seen = self.fleet.observations(&snapshot, now.mono);
+        let mut seen = Observations::of(&self.fleet, &snapshot, now.mono);
         let (machines, absent) = self.outages.open_questions(now.mono);
         let lost = machines.into_iter().filter(|_| self.lost_machine);
         seen.lost_machines = lost.map(|machine| (machine, "is not ready".into())).collect();

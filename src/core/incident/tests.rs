@@ -8,8 +8,8 @@ use super::{
     *,
 };
 use crate::{
+    facts::Blocked,
     plan::{Guard, GuardResult, Refusal, Step},
-    snapshot::Blocked,
 };
 
 /// The first poll after ten minutes.

@@ -10,8 +10,9 @@ use crate::{
     },
     pod::{PodView, is_labelled_as_signer},
     policy::Policy,
+    signal::Mono,
     signal::text,
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
@@ -40,7 +41,7 @@ pub(super) fn check(policy: &Policy, cluster: &Cluster<'_>, add: Add<'_>) {
         if !cluster.granted.contains(&right) {
             add(ConditionReason::NotGranted, field, &right.explain_absence());
         } else if let Some((pod, why)) =
-            targets.iter().find_map(|of| Some((&of.pod, find_obstacle(policy, of, right)?)))
+            targets.iter().find_map(|of| Some((&of.pod, find_obstacle(policy, of, right, cluster.now)?)))
         {
             add(ConditionReason::Guarded, field, &format!("not possible for {}: {why}", pod.name));
         }
@@ -74,11 +75,11 @@ fn keeps_unconfirmed_data(pod: &PodView) -> bool {
 
 /// What the init container has said, at the start of the pod, against a method of the policy. The disk may have filled
 /// since.
-fn find_refusal(policy: &Policy, target: &TargetSnapshot) -> Option<String> {
+fn find_refusal(policy: &Policy, target: &Target, now: Mono) -> Option<String> {
     let report = target.pod.details.resync_report.as_ref()?;
     let sources = policy.escalation.resync.iter().flat_map(|step| &step.from);
     sources.filter_map(|source| source.prepare.as_deref()).find_map(|method| {
-        if let Err(why) = check_room(method, report.find_method(method), target.disk_used) {
+        if let Err(why) = check_room(method, report.find_method(method), target.find_disk_use(now)) {
             return Some(format!("{method}: {why}"));
         }
         // In a member, it runs before the containers that fill a new volume.
@@ -89,7 +90,7 @@ fn find_refusal(policy: &Policy, target: &TargetSnapshot) -> Option<String> {
     })
 }
 
-fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Option<String> {
+fn find_obstacle(policy: &Policy, target: &Target, right: Right, now: Mono) -> Option<String> {
     let pod = &target.pod;
     let has_no_limit = || policy.resized_container(pod).is_none_or(|container| container.memory_limit.is_none());
     match right {
@@ -111,7 +112,7 @@ fn find_obstacle(policy: &Policy, target: &TargetSnapshot, right: Right) -> Opti
         Right::Memory => has_no_limit().then(|| "it has no such container with a memory limit".into()),
         Right::Move => explain_tie(pod).map(Into::into),
         Right::Resync if !pod.details.prepares => Some(format!("it has no init container {PREPARE_CONTAINER}")),
-        Right::Resync => find_refusal(policy, target).or_else(|| policy.explain_refused_reset(pod)),
+        Right::Resync => find_refusal(policy, target, now).or_else(|| policy.explain_refused_reset(pod)),
         Right::Logs | Right::Upgrade | Right::ContainerRestart => None,
     }
 }

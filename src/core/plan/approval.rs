@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use mainstay_resources::policy::Mode;
 
 use super::{Facts, Guard, Step};
-use crate::{health::HealthState, signal::Server, snapshot::Plan};
+use crate::{facts::Plan, health::HealthState, signal::Server};
 
 /// After this time (milliseconds) an approval, and the request for it, expire.
 pub const APPROVAL_AT_MOST: u64 = 900_000;

@@ -9,9 +9,10 @@ use super::{
     guards::all,
 };
 use crate::{
+    facts::{Live, PodFacts},
     pod::Services,
     policy::RerouteStep,
-    snapshot::{Live, PodFacts, TargetSnapshot},
+    snapshot::Target,
 };
 
 /// The fewest targets of a large policy.
@@ -21,7 +22,7 @@ pub const LARGEST_BATCH: u32 = 256;
 
 impl DecisionContext<'_> {
     /// How many other pods may share the step of a target, whose Services `live` has.
-    pub fn limit_batch(&self, step: Step, first: &TargetSnapshot, live: &Live) -> usize {
+    pub fn limit_batch(&self, step: Step, first: &Target, live: &Live) -> usize {
         let (facts, PodFacts::Present(pod)) = (self.facts(first, live), &live.pod) else { return 0 };
         let Services::Read(services) = &pod.rotation.services else { return 0 };
         // The ledger counts the attempts of the first pod only.
@@ -44,7 +45,7 @@ impl DecisionContext<'_> {
     }
 
     /// Whether the step is due for this target too, and none of its guards blocks it after that of the first.
-    pub fn may_join_batch(&self, step: Step, target: &TargetSnapshot, live: &Live) -> bool {
+    pub fn may_join_batch(&self, step: Step, target: &Target, live: &Live) -> bool {
         if !target.may_need_a_step() {
             return false;
         }

@@ -6,6 +6,7 @@ use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, RemediationRef};
 
 use super::may_need_a_step;
 use crate::{
+    facts::{Live, PodFacts},
     health::HealthState,
     plan::{
         Decision, Facts, FleetFacts, Hours, OwnFacts,
@@ -14,7 +15,7 @@ use crate::{
     },
     pod::Place,
     signal::Now,
-    snapshot::{Live, PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 /// A node that was only overloaded answers again within this time (milliseconds) after it has left its Services.
@@ -69,12 +70,12 @@ impl<'a> DecisionContext<'a> {
     }
 
     /// Decides from the cache. Most targets are healthy, and their facts are not gathered.
-    pub fn propose(&self, target: &TargetSnapshot) -> Decision {
+    pub fn propose(&self, target: &Target) -> Decision {
         if target.may_need_a_step() { propose(&self.facts(target, &target.live)) } else { Decision::Nothing }
     }
 
     /// The input of the decision about one target.
-    pub fn facts<'s>(&'s self, target: &'s TargetSnapshot, live: &'s Live) -> Facts<'s> {
+    pub fn facts<'s>(&'s self, target: &'s Target, live: &'s Live) -> Facts<'s> {
         Facts {
             policy: &self.snapshot.policy,
             network: &self.snapshot.network,
@@ -124,7 +125,7 @@ impl PolicySnapshot {
         let own = self.targets.iter().filter(|target| target.facts.slot == claim.slot);
         let target = own.min_by_key(|target| target.pod.terminating);
         let results = (&self.results, self.targets.len().try_into().unwrap_or(u32::MAX));
-        let allow = |target: &'a TargetSnapshot| {
+        let allow = |target: &'a Target| {
             Allowance::of(claim.step, &target.facts, (&self.policy, &self.network), results, now)
         };
         Ask {
@@ -189,15 +190,15 @@ impl<'a> Census<'a> {
         census
     }
 
-    fn node(&mut self, target: &'a TargetSnapshot) -> &mut (u32, u32) {
-        self.nodes.entry(&target.node).or_default()
+    fn node(&mut self, target: &'a Target) -> &mut (u32, u32) {
+        self.nodes.entry(target.pod.machine()).or_default()
     }
 
-    fn zone(&mut self, target: &'a TargetSnapshot) -> &mut (u32, u32) {
-        self.zones.entry(&target.zone).or_default()
+    fn zone(&mut self, target: &'a Target) -> &mut (u32, u32) {
+        self.zones.entry(target.pod.zone()).or_default()
     }
 
-    fn is_free(&self, target: &TargetSnapshot) -> bool {
+    fn is_free(&self, target: &Target) -> bool {
         target.facts.health.kind == HealthState::Healthy
             && !self.locked.contains(&target.facts.slot)
             && target.live.pod.present().is_some_and(|pod| !pod.terminating)
@@ -205,7 +206,7 @@ impl<'a> Census<'a> {
 
     /// Whether the policy has only just taken a target out of rotation, and whether it recovered after that and has been
     /// back for a short time.
-    fn rerouting_of(&self, target: &TargetSnapshot) -> (bool, bool) {
+    fn rerouting_of(&self, target: &Target) -> (bool, bool) {
         let PodFacts::Present(pod) = &target.live.pod else { return (false, false) };
         let (rotation, health) = (&pod.rotation, &target.facts.health);
         if rotation.by != self.policy || pod.terminating {
@@ -219,10 +220,10 @@ impl<'a> Census<'a> {
         }
     }
 
-    fn others(&self, subject: &TargetSnapshot) -> FleetFacts {
-        let (unhealthy_here, well_here) = self.nodes.get(subject.node.as_str()).copied().unwrap_or_default();
+    fn others(&self, subject: &Target) -> FleetFacts {
+        let (unhealthy_here, well_here) = self.nodes.get(subject.pod.machine()).copied().unwrap_or_default();
         // A pod whose zone is not known is in none.
-        let zone = self.zones.get(subject.zone.as_str()).filter(|_| !subject.zone.is_empty());
+        let zone = self.zones.get(subject.pod.zone()).filter(|_| !subject.pod.zone().is_empty());
         let (unhealthy_in_zone, well_in_zone) = zone.copied().unwrap_or_default();
         let (just_left, relieved) = self.rerouting_of(subject);
         FleetFacts {
@@ -259,7 +260,7 @@ fn has_failed_restart(
         })
 }
 
-impl TargetSnapshot {
+impl Target {
     /// Whether a step may be due: it is unhealthy, or out of rotation.
     pub fn may_need_a_step(&self) -> bool {
         may_need_a_step(&self.facts, &self.live.pod)

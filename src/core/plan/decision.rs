@@ -6,10 +6,10 @@ use super::{
     is_to_rejoin, next_steps, record,
 };
 use crate::{
+    facts::{Blocked, PodFacts, TargetFacts, Trigger},
     health::{Finding, HealthState},
     pod::Place,
     signal::text::first_bytes,
-    snapshot::{Blocked, PodFacts, TargetFacts, Trigger},
 };
 
 /// What to do about one target.

@@ -8,10 +8,10 @@ use super::{
     ledger::{self, Tries},
 };
 use crate::{
+    facts::{Blocked, PodFacts, time_of_relapse},
     health::HealthState,
     pod::Place,
     signal::{Server, words::span},
-    snapshot::{Blocked, PodFacts, time_of_relapse},
 };
 
 /// What was tried on this slot in this incident: a fresh record after long health.

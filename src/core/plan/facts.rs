@@ -8,10 +8,10 @@ use super::{
     ledger::{Allowance, budget::Spending},
 };
 use crate::{
+    facts::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
     health::Finding,
     policy::{NetworkPlan, Policy},
     signal::{Mono, Now},
-    snapshot::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
 };
 
 #[derive(Clone, Debug)]
@@ -83,9 +83,6 @@ pub struct Hours {
     pub closed: Option<String>,
     pub until: Option<Mono>,
 }
-
-/// A target is new for this long (milliseconds).
-pub const GROWTH: u64 = 600_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use mainstay_resources::{NodeRemediation, Phase, reported::RemediationReason};
 
 use crate::{
+    facts::Blocked,
     plan::{Guard, Step},
     signal::{Mono, Now, Server},
-    snapshot::{Blocked, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 /// Delay after a withdrawn attempt on the same pod, doubled with each up to the maximum (milliseconds).
@@ -33,7 +34,7 @@ impl PolicySnapshot {
 /// Mainstay's own entries for this pod that were withdrawn, newest first, up to the first that was not.
 fn withdrawn_of<'a>(
     journal: &'a [Arc<NodeRemediation>],
-    target: &TargetSnapshot,
+    target: &Target,
     step: impl Fn(Step) -> bool,
 ) -> Vec<&'a NodeRemediation> {
     let ours = |entry: &&Arc<NodeRemediation>| {
@@ -45,7 +46,7 @@ fn withdrawn_of<'a>(
 }
 
 /// Blocks a step whose last attempt was withdrawn a short time ago: little can have changed since.
-fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: Step, now: Now) -> Option<Blocked> {
+fn withdrawn(journal: &[Arc<NodeRemediation>], target: &Target, step: Step, now: Now) -> Option<Blocked> {
     let trail = withdrawn_of(journal, target, |of| of == step);
     let status = trail.first()?.status.as_ref()?;
     let at = Server(status.timeline.last()?.at.0.as_millisecond());
@@ -64,7 +65,7 @@ fn withdrawn(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot, step: St
 }
 
 /// Why the last attempt failed after all guards had passed, if an operator may have to fix that.
-fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<String> {
+fn stopped(journal: &[Arc<NodeRemediation>], target: &Target) -> Option<String> {
     let last = withdrawn_of(journal, target, |step| step.can_be_requested() || step.spec().is_planned);
     let status = last.first()?.status.as_ref()?;
     let by_cluster = [Guard::DisruptionBudget.name(), Guard::LedgerFull.name(), RemediationReason::Refused.name()];
@@ -73,7 +74,7 @@ fn stopped(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> Option<
 
 /// Whether the only running remediation of its replica has replaced the pod before it, or is a resync, which may prepare the
 /// new data for an hour while this pod serves wrong ones, or has changed its image.
-fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &TargetSnapshot) -> bool {
+fn awaits_verification(journal: &[Arc<NodeRemediation>], target: &Target) -> bool {
     let of_replica = journal.iter().filter(|entry| entry.spec.target.slot == target.facts.slot);
     let running: Vec<_> =
         of_replica.filter(|of| !of.phase().is_final() && !Step::of(&of.spec.action).resizes()).collect();

@@ -4,10 +4,10 @@ use mainstay_resources::reported::Cause;
 
 use super::{Guard, Refusal};
 use crate::{
+    facts::{Blocked, TargetFacts},
     incident::Obstacle,
     policy::Policy,
     signal::Mono,
-    snapshot::{Blocked, TargetFacts},
 };
 
 impl Refusal {

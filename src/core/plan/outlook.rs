@@ -1,7 +1,7 @@
 //! What is left of the escalation for a target. For display only.
 
 use super::{Facts, Guard, Step, all, current_record, ledger, next_steps};
-use crate::{signal::Mono, snapshot::Blocked};
+use crate::{facts::Blocked, signal::Mono};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outlook {

@@ -9,9 +9,9 @@ use super::{
     ledger::budget::stands_for, propose,
 };
 use crate::{
+    facts::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
     policy::{NetworkPlan, Policy},
     signal::{Now, Server, text::first_bytes},
-    snapshot::{ChainFacts, JoinedFacts, Live, Results, TargetFacts},
 };
 
 /// The longest record (bytes), as in the schema of the journal.

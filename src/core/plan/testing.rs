@@ -8,14 +8,14 @@ use mainstay_resources::{
 
 use super::{Decision, Facts, FleetFacts, Guard, Hours, OwnFacts, Refusal, Step, all, propose};
 use crate::{
+    facts::{
+        Blocked, ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, PeerView, PodFacts,
+        PodPresent, Start, Stop, SyncFacts, TargetFacts, WorkloadFacts,
+    },
     health::{Finding, HealthState, TargetHealth},
     pod::Rotation,
     policy::{BudgetLimit, FailoverStep, JobStep, NetworkPlan, Policy, Selector, preset},
     signal::{Mono, Now, Server, Signal, Wall},
-    snapshot::{
-        Blocked, ChainFacts, CronJobFacts, GroupFacts, JoinedFacts, Live, NodeFacts, PeerView, PodFacts,
-        PodPresent, Start, Stop, SyncFacts, TargetFacts, WorkloadFacts,
-    },
 };
 
 pub const SECOND: u64 = 1000;
@@ -40,7 +40,7 @@ pub struct Given {
     pub ledger: NetworkLedgerSpec,
     pub target: TargetFacts,
     pub fleet: FleetFacts,
-    pub results: crate::snapshot::Results,
+    pub results: crate::facts::Results,
     pub chain: ChainFacts,
     pub joined: Vec<JoinedFacts>,
     pub live: Live,
@@ -73,7 +73,7 @@ fn healthy_target() -> TargetFacts {
         restart_has_failed: false,
         only_reconnects: false,
         has_short_wait: false,
-        past: crate::snapshot::PastFacts::default(),
+        past: crate::facts::PastFacts::default(),
         outranks: Vec::new(),
         restart_obstacle: None,
         quorum: None,
@@ -98,7 +98,7 @@ fn healthy_target() -> TargetFacts {
         withdrawn: Vec::new(),
         triggers: Vec::new(),
         awaits_verification: false,
-        outage: crate::snapshot::OutageFacts::default(),
+        outage: crate::facts::OutageFacts::default(),
         contested: false,
         rivals: Vec::new(),
     }
@@ -111,7 +111,7 @@ pub fn facts() -> Given {
         policy: policy(),
         network: network(),
         ledger: NetworkLedgerSpec::default(),
-        results: crate::snapshot::Results::new(),
+        results: crate::facts::Results::new(),
         target: healthy_target(),
         fleet: FleetFacts {
             targets: 3,

@@ -41,7 +41,7 @@ pub struct PodView {
     /// The workload that recreates it. `None` without a controller, and for a static pod: deleting its mirror does not
     /// affect the containers.
     pub owner: Option<Owner>,
-    /// Set by [`assign_replicas`](crate::fleet::assign_replicas).
+    /// Set by [`assign_replicas`](crate::plan::assign_replicas).
     pub replica: Option<Box<Replica>>,
     /// By the API server's clock.
     pub created: Option<Server>,
@@ -92,6 +92,21 @@ impl PodView {
     /// The place that it fills. A pod without a controller has only its name.
     pub fn replica_name(&self) -> Cow<'_, str> {
         self.slot().unwrap_or(Cow::Borrowed(&self.name))
+    }
+
+    /// That of a pod of a `StatefulSet` too.
+    pub fn name_workload(&self) -> Option<Cow<'_, str>> {
+        self.workload().or_else(|| Some(self.owner.as_ref()?.name.as_str().into()))
+    }
+
+    /// Its Kubernetes node; empty if it has none.
+    pub fn machine(&self) -> &str {
+        self.node.as_deref().unwrap_or_default()
+    }
+
+    /// Empty if it is unknown. Kubernetes copies the label from the node since 1.35; with older versions a pod template may set it.
+    pub fn zone(&self) -> &str {
+        self.labels.get("topology.kubernetes.io/zone").map_or("", String::as_str)
     }
 
     pub fn key(&self) -> crate::policy::Key {

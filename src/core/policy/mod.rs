@@ -7,6 +7,7 @@ mod key;
 mod network;
 mod ports;
 mod preset;
+mod right;
 mod selector;
 mod share;
 mod software;
@@ -28,6 +29,7 @@ pub use key::Key;
 pub use network::{NetworkPlan, NetworkProblem, Reference, validate_network};
 pub use ports::{DeclaredPort, is_api_name, is_metrics_name, is_private_port, name_port};
 pub use preset::{ChainKind, DERIVES_WITHIN, EPOCH, Preset, preset, two_epochs};
+pub use right::Right;
 pub use selector::Selector;
 pub use share::required_healthy;
 pub use source::{

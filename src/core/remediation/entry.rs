@@ -5,10 +5,10 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     encoding::to_lower_hex,
+    facts::{GroupFacts, Plan, TargetFacts},
     plan::{Proposal, Step, steps::About},
     policy::Policy,
     signal::{Mono, Now},
-    snapshot::{GroupFacts, Plan, TargetFacts},
 };
 
 /// Kubernetes' limit for names that are used as labels.

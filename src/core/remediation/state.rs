@@ -3,8 +3,8 @@
 use mainstay_resources::{Phase, reported::RemediationReason};
 
 use crate::{
+    facts::PodFacts,
     plan::{Approval, Guard},
-    snapshot::PodFacts,
 };
 
 /// The state of a remediation between two effects.

@@ -6,8 +6,8 @@ use super::{
     Doubt, Effect, End, Entry, Event, LockOutcome, Observation, Order, Outcome, Progress, State, state::Reason,
 };
 use crate::{
+    facts::PodFacts,
     plan::{APPROVAL_AT_MOST, Approval, Guard, Step, steps::Verification},
-    snapshot::PodFacts,
 };
 
 /// A remediation that could not begin within this time (milliseconds) is withdrawn, because its evidence is too old.

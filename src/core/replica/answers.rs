@@ -1,12 +1,12 @@
 //! Which targets have answered, and what that says about one that does not.
 
 use crate::{
+    facts::Start,
     health::PAUSE,
     health::TargetHealth,
     pod::PodView,
     policy::{Policy, Trigger},
     signal::{Fault, Mono, Poll, Signal, Timeout, Unknown},
-    snapshot::Start,
 };
 
 /// A process that answers a fifth of its polls is silent for this long (milliseconds) once in a million times.

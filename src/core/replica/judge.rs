@@ -37,6 +37,10 @@ impl Replica {
         if let Some(head) = head {
             self.values.heads.note(head, view.reference.map(|head| head.height), view.block_time, now);
         }
+        self.lag = view
+            .reference
+            .zip(self.current(Signal::Head, now))
+            .map(|(network, own)| network.height.saturating_sub(own));
         let mut arrivals: Vec<_> = self.rules.iter().map(|rule| rule.look(&self.values, view, now)).collect();
         while let Some(at) = self.find_next_event(&arrivals).filter(|at| *at <= now) {
             for (index, arrival) in arrivals.iter_mut().enumerate() {

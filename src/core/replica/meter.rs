@@ -193,7 +193,7 @@ impl Meter {
 
     /// Counts the time since the last observation, takes the next, and judges. Failures before `pod_since` are those of an earlier pod.
     pub fn note(&mut self, seen: Seen, limits: &Limits, pod_since: Mono, now: Mono) {
-        self.count_time(now);
+        self.count_time(limits.is_plain, now);
         match seen {
             Seen::Loss(loss) => self.note_loss(loss, limits, pod_since, now),
             Seen::Nothing => self.gap_since = self.gap_since.or(Some(now)),
@@ -213,7 +213,7 @@ impl Meter {
 
     /// Notes that nothing is seen from now on, as when a pod or Mainstay ends. No fault ends meanwhile.
     pub fn interrupt(&mut self, now: Mono) {
-        self.count_time(now);
+        self.count_time(true, now);
         self.gap_since = self.gap_since.or(self.fault.map(|_| now));
     }
 
@@ -237,14 +237,15 @@ impl Meter {
         self.is_unreliable
     }
 
-    fn count_time(&mut self, now: Mono) {
+    /// `lasts`: whether a failure has lasted until now. Otherwise it counts only as far as a loss is seen.
+    fn count_time(&mut self, lasts: bool, now: Mono) {
         let since = std::mem::replace(&mut self.counted_at, now);
         // The first observation after loading has none before it.
         let Some(newest) = self.failures.last_mut().filter(|_| self.gap_since.is_none() && since < now) else {
             return;
         };
         let since = if since == Mono(0) && !self.is_failing { newest.until.after(newest.worked) } else { since };
-        newest.until = if self.is_failing { newest.until.max(now) } else { newest.until };
+        newest.until = if self.is_failing && lasts { newest.until.max(now) } else { newest.until };
         let lost = newest.until.min(now).time_since(since);
         newest.count(self.proof, |sum| sum + lost);
         newest.worked += now.time_since(since.max(newest.until));

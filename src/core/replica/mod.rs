@@ -38,11 +38,11 @@ pub use waits::{LONGEST_WAIT, PACKET_WAIT, RestartFacts, Surroundings, Wait, Wai
 use crate::{
     cause::LoggedCause,
     chain::{NetworkView, Voter},
+    facts::Inspection,
     health::{Finding, HealthState, RuleState, TargetHealth},
     pod::PodView,
     policy::{Condition, Limit, POD_STALE_AFTER, Policy, Rule, Source},
     signal::{Arrival, LatestValues, Mono, Poll, Reading, Signal, Unknown, kubernetes},
-    snapshot::Inspection,
 };
 
 /// It is stored as it is. What is skipped, the next process observes again.
@@ -90,6 +90,9 @@ pub struct Replica {
     pub role: RoleWork,
     #[serde(skip)]
     pub waits: Waits,
+    /// The blocks by which it was behind the network at the last evaluation.
+    #[serde(skip)]
+    pub lag: Option<u64>,
     /// What it has to do before it can be healthy, although no rule objects.
     #[serde(skip)]
     pub missing_work: Option<MissingWork>,
@@ -300,6 +303,11 @@ impl Replica {
         self.values.read(signal, now).whole()
     }
 
+    /// In millionths.
+    pub fn find_disk_use(&self, now: Mono) -> Option<i64> {
+        self.values.read(Signal::DiskUsedRatio, now).known()?.value.micros()?.try_into().ok()
+    }
+
     pub fn is_healthy(&self) -> bool {
         self.health.kind == HealthState::Healthy
     }
@@ -335,6 +343,11 @@ impl Replica {
             && self.find_blind_rule().is_none()
             && self.missing_work.is_none();
         self.sound_since().filter(|_| self.is_healthy() || has_only_low_funds)
+    }
+
+    /// By its oldest critical finding, if it has one.
+    pub fn find_end_of_work(&self) -> Option<Mono> {
+        self.health.critical().map(|of| Mono(of.breach_since.0.saturating_sub(self.time_unnoticed(of)))).min()
     }
 
     /// A rule on the age of the last work breaches only so long after that work (milliseconds): up to two epochs for a validator client.

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 
 use super::{Failure, Fault, Meter, REMEMBERED_FOR, Releases};
 use crate::{
+    facts::time_of_relapse,
     health::{HealthState, PAUSE, RECOVERY},
     signal::{Mono, Server, Signal},
-    snapshot::time_of_relapse,
 };
 
 /// So many failures or crashes are no coincidence.

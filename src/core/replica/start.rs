@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::{PolicyAnswers, Replica};
 use crate::{
+    facts::{Start, SyncFacts},
     health::{HealthState, PAUSE},
     pod::PodView,
     policy::{Policy, SYNC_PROGRESS, SourceKind},
@@ -13,7 +14,6 @@ use crate::{
         Fault, LastKnown, LatestValues, Mono, Now, Poll, Position, Server, Signal, Unknown,
         metrics::{ATTESTATIONS, START_PROGRESS},
     },
-    snapshot::{Start, SyncFacts},
 };
 
 /// A sound process shows its work this soon (milliseconds) after its first answer, a packet, or a pause of its chain.
@@ -121,6 +121,13 @@ impl Replica {
             }
             start => start,
         })
+    }
+
+    /// Whether this pod ever has. Sources such as queries do not report `reachable`.
+    pub fn has_answered(&self) -> bool {
+        (self.answers.last.is_some() && self.answers.first.is_none())
+            || self.values.peak(Signal::Reachable).is_some_and(|(most, _)| most > 0)
+            || self.values.peak(Signal::Head).is_some()
     }
 
     /// Whether its process has not answered yet.

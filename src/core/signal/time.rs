@@ -96,6 +96,11 @@ impl Server {
 }
 
 impl Now {
+    /// For a question that needs no other clock.
+    pub const fn of(mono: Mono) -> Self {
+        Self { mono, wall: Wall(0), server: Server(0) }
+    }
+
     /// The instant of a past time that another process has stored.
     pub fn mono_of(&self, at: Wall) -> Mono {
         Mono(self.mono.0.saturating_sub(u64::try_from(self.wall.0.saturating_sub(at.0)).unwrap_or(0)))

@@ -1,7 +1,7 @@
 //! `PersistentVolumeClaim`s: their state, their growth, and those that a resync makes and deletes.
 
 use kube::{Client, core::Request};
-use mainstay_core::{pod::PodView, signal::Server, snapshot::Claim};
+use mainstay_core::{facts::Claim, pod::PodView, signal::Server};
 use mainstay_resources::{ClaimRef, Size, VolumeSwap};
 use serde_json::{Value, json};
 

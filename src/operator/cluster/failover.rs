@@ -6,7 +6,7 @@ use kube::{
     Api, Client,
     api::{ListParams, PostParams},
 };
-use mainstay_core::snapshot::GroupFacts;
+use mainstay_core::facts::GroupFacts;
 use mainstay_resources::{
     FailoverAction, FailoverGroup, MAINSTAY, NodeRemediation, OrderOutcome, SigningOrder, SigningOrderSpec,
     SwitchOrder,

@@ -7,7 +7,7 @@ use kube::{
     api::{ListParams, PostParams},
     core::{ApiResource, DynamicObject},
 };
-use mainstay_core::snapshot::CronJobFacts;
+use mainstay_core::facts::CronJobFacts;
 use serde_json::{Map, Value, json};
 
 use super::{

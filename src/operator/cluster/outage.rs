@@ -5,7 +5,7 @@ use k8s_openapi::{
     apimachinery::pkg::apis::meta::v1::Time,
 };
 use kube::{Api, Client};
-use mainstay_core::{signal::Server, snapshot::Machine};
+use mainstay_core::{facts::Machine, signal::Server};
 
 use super::{Failed, call::find};
 

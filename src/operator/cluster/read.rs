@@ -14,9 +14,9 @@ use kube::{
     core::{PartialObjectMeta, Request},
 };
 use mainstay_core::{
+    facts::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts},
     pod::{Owner, Place, PodView, Rotation, Services, Switch},
     signal::Server,
-    snapshot::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts},
 };
 
 use super::{

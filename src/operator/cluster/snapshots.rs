@@ -1,7 +1,7 @@
 //! The `VolumeSnapshot`s of a namespace (`snapshot.storage.k8s.io/v1`).
 
 use kube::{Client, api::ListParams, core::Request};
-use mainstay_core::snapshot::VolumeSnapshot;
+use mainstay_core::facts::VolumeSnapshot;
 use serde_json::Value;
 
 use super::{

@@ -3,9 +3,11 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use mainstay_core::{
-    fleet::{Beat, CommitRequest, KeyRequest, LIVENESS_EVERY, Observer, Votes},
+    facts::GroupView,
+    fleet::{CommitRequest, KeyRequest, Observer},
+    keys::{Beat, LIVENESS_EVERY, Votes},
+    plan::guards::duty::request_schedule,
     policy::{Key, Policy},
-    snapshot::GroupView,
 };
 use mainstay_net::{BODY_CAP, Deadline, Failure};
 use mainstay_resources::{Family, MemberStatus, reported::GroupPhase};
@@ -194,7 +196,8 @@ async fn watch_proposals(ctx: &Context, policy: &Key) {
         tokio::time::sleep(EVERY).await;
         let request = ctx
             .fleet()
-            .schedule_request(policy, ctx.clock.mono())
+            .scope(policy, ctx.now())
+            .and_then(request_schedule)
             .map(|(of, schedule)| (resolve(ctx, of), schedule));
         let Some(((keys, bases), schedule)) = request else { continue };
         for base in bases {

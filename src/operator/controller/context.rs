@@ -11,13 +11,14 @@ use std::{
 use kube::api::ObjectMeta;
 use mainstay_analysis::foresight::Foresight;
 use mainstay_core::{
+    facts::Live,
     fleet::Fleet,
     incident::Outages,
     plan::{OwnFacts, Step},
     pod::PodView,
     policy::Policy,
     signal::{Mono, Now, Server, Unknown},
-    snapshot::{Live, PolicySnapshot},
+    snapshot::PolicySnapshot,
 };
 use mainstay_net::{
     Clock,
@@ -292,7 +293,7 @@ impl Context {
     /// A policy with its targets, and whether the other networks that it needs have a running remediation.
     pub fn snapshot(&self, key: &Key, now: Now) -> Option<PolicySnapshot> {
         let journal = self.stores.remediations.list();
-        let mut snapshot = self.fleet().snapshot_with_journal(key, &journal, now)?;
+        let mut snapshot = PolicySnapshot::take(&self.fleet(), key, &journal, now)?;
         if snapshot.policy.escalation.page && self.sinks_of(&snapshot.policy).is_empty() {
             // Without a configured sink, `page` is left out: it must neither count as taken nor displace another step.
             Arc::make_mut(&mut snapshot.policy).escalation.page = false;

@@ -4,10 +4,10 @@ use std::{fmt::Display, sync::Arc};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
-    fleet::Watched,
     health::HealthState,
     plan::Step,
     signal::{Arrival, Mono, Signal},
+    views::Watched,
 };
 use mainstay_resources::NodeHealthPolicy;
 
@@ -313,7 +313,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
     if detail == TargetMetrics::None {
         return;
     }
-    let keys = ctx.fleet().keys();
+    let keys = ctx.fleet().policies();
     // The healthy ones last: they are left out first. The lock is held for one policy at a time.
     let each = |write: &mut dyn FnMut(&Watched<'_>, Labels<'_>)| {
         for healthy in [false, true] {
@@ -322,7 +322,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
             }
             for key @ Key { namespace, name } in &keys {
                 for target in ctx.fleet().watched(key, now) {
-                    if (target.health().kind == HealthState::Healthy) == healthy {
+                    if (target.health.kind == HealthState::Healthy) == healthy {
                         let labels = [target.network.name.as_str(), namespace, name, &target.pod.name];
                         write(&target, labels);
                     }
@@ -332,7 +332,7 @@ fn targets(ctx: &Context, families: &mut Families<'_>, now: Mono) {
     };
     TARGET_HEALTH.write(families, |family| {
         each(&mut |target, [network, namespace, policy, pod]| {
-            family.sample([network, namespace, policy, pod, target.health().kind.name()], 1);
+            family.sample([network, namespace, policy, pod, target.health.kind.name()], 1);
         });
     });
     TARGET_JAIL_SECONDS.write(families, |family| {

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 
 use kube::Client;
 use mainstay_core::{
+    facts::Claim,
     plan::steps::Right,
     pod::PodView,
     policy::{GrowStep, Key},
     signal::Mono,
-    snapshot::{Claim, PolicySnapshot},
+    snapshot::PolicySnapshot,
 };
 use parking_lot::Mutex;
 

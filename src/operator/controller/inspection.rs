@@ -6,13 +6,14 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
+    facts::{Claim, CronJobFacts, Inspection, Machine},
     fleet::TargetKey,
     health::HealthState,
     plan::{Step, steps::Right},
     pod::PodView,
     policy::Key,
     signal::{Mono, Now},
-    snapshot::{Claim, CronJobFacts, Inspection, Machine, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{NodeRemediation, Phase};
 
@@ -38,7 +39,7 @@ const AT_ONCE: usize = 4;
 /// What is to be read about one target.
 #[expect(clippy::struct_excessive_bools, reason = "one for each part of an inspection")]
 struct Wanted<'a> {
-    target: &'a TargetSnapshot,
+    target: &'a Target,
     /// For how long it has not worked (milliseconds).
     down_for: u64,
     log: bool,
@@ -54,14 +55,15 @@ fn wanted<'a>(
     journal: &[Arc<NodeRemediation>],
     now: Mono,
 ) -> Vec<Wanted<'a>> {
-    let (policy, fleet, key) = (&snapshot.policy, ctx.fleet(), Key::of(&snapshot.policy));
+    let (policy, fleet) = (&snapshot.policy, ctx.fleet());
     let reads_lines = fleet.is_granted(Right::Logs) || !policy.log_lines.is_empty();
     let swaps = policy.escalation.resync.iter().flat_map(|step| &step.from).any(|of| of.snapshot.is_some());
     let grows = policy.escalation.grow.is_some() && fleet.is_granted(Right::Grow);
-    let of_target = |target: &'a TargetSnapshot| {
+    let of_target = |target: &'a Target| {
         let (facts, known) = (&target.facts, target.inspection.as_deref());
         let is_well = facts.health.kind == HealthState::Healthy;
-        let down_for = if is_well { 0 } else { now.since(fleet.last_worked(&key, &facts.uid)?) };
+        let down_for =
+            if is_well { 0 } else { now.since(target.past.work.map_or(target.first_seen, |work| work.until)) };
         // It is healthy for as long as the chain stands too.
         let down_for = if target.upgrade.is_halted { HALTED_BEFORE } else { down_for };
         let is_down = (down_for >= DOWN_FOR || (!is_well && target.pod.fatal_exit)) && target.pod.node.is_some();
@@ -78,7 +80,8 @@ fn wanted<'a>(
         let claim = snapshots || is_due || (grows && growths().next().is_some());
         let log =
             is_down && reads_lines && (!target.pod.is_pending() || target.pod.details.failing_init.is_some());
-        let may_fail_over = is_down && policy.escalation.standby.is_some() && !target.accepts_connections;
+        let may_fail_over =
+            is_down && policy.escalation.standby.is_some() && !target.answers.accepts_connections();
         let machine = may_fail_over || (is_down && policy.escalation.r#move.is_some());
         let every = match (is_down, is_due) {
             (true, _) if may_fail_over && down_for < MACHINE_IS_LOST_WITHIN => WHILE_MACHINE_IS_IN_DOUBT,

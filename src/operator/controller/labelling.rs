@@ -3,6 +3,7 @@
 //! Like the opening of a readiness gate, this is no step and no guard applies: a pause or the emergency stop must not keep a
 //! new pod from serving.
 
+use mainstay_core::plan::steps::rotation::labelling::{gets_label, has_to_catch_up, list_pods_to_label};
 use std::sync::Arc;
 
 use mainstay_resources::IN_ROTATION;
@@ -17,7 +18,7 @@ pub(super) const CATCHES_UP: u64 = 250;
 
 /// Queues the pods that need the label. It follows each sync, which also repeats a write that failed.
 pub(super) fn wake(ctx: &Context) {
-    let keys: Vec<_> = ctx.fleet().pods_to_label().map(|pod| Key::new(&pod.namespace, &pod.name)).collect();
+    let keys: Vec<_> = list_pods_to_label(&ctx.fleet()).map(|pod| Key::new(&pod.namespace, &pod.name)).collect();
     for key in keys {
         ctx.queues.labels.push(key, ctx.clock.mono());
     }
@@ -27,10 +28,10 @@ pub(super) async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     // The cache may be newer than the fleet state, and the write is conditional on its version.
     let pod = ctx.stores.pods.get(&key.namespace, &key.name)?;
     let is_excluded = pod.labels.contains_key(IN_ROTATION) || pod.ignored || ctx.installation.is_protected(&pod);
-    if !ctx.leads() || is_excluded || !ctx.fleet().is_to_label(&pod.uid) {
+    if !ctx.leads() || is_excluded || !ctx.fleet().members_of(&pod.uid, ctx.now()).any(gets_label) {
         return None;
     }
-    if ctx.fleet().has_to_catch_up(&pod.uid, ctx.clock.mono()) {
+    if ctx.fleet().members_of(&pod.uid, ctx.now()).any(has_to_catch_up) {
         return Some(CATCHES_UP);
     }
     let outcome = cluster::add_label(&ctx.clients.actuator, &pod).await;

@@ -1,10 +1,11 @@
 //! How the policies with many pods need fewer requests and remediations for their re-routings, when many fail at once.
 
 use mainstay_core::{
+    facts::{Live, PeerView, PodFacts},
     health::HealthState,
     plan::{Decision, DecisionContext, LARGE_POLICY, Proposal, Step, propose},
     pod::{Place, Services},
-    snapshot::{Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::policy::Mode;
 
@@ -19,7 +20,7 @@ pub(super) fn rotates_in_batches(snapshot: &PolicySnapshot) -> bool {
 /// Pods that fail together are due up to a polling interval apart. While other steps wait anyway, those go first, so that one
 /// remediation takes all of these pods out.
 pub(super) fn waits_for_siblings(ctx: &Context, snapshot: &PolicySnapshot) -> bool {
-    let is_due_soon = |target: &TargetSnapshot| {
+    let is_due_soon = |target: &Target| {
         let health = &target.facts.health;
         health.kind == HealthState::Suspect
             && target.live.pod.place() == Place::In
@@ -34,7 +35,7 @@ pub(super) fn waits_for_siblings(ctx: &Context, snapshot: &PolicySnapshot) -> bo
 pub(super) async fn confirm_rotation(
     ctx: &Context,
     round: &DecisionContext<'_>,
-    (target, step): (&TargetSnapshot, Step),
+    (target, step): (&Target, Step),
     services: &ServiceList,
     peers: &PeerView,
 ) -> Result<Option<(Proposal, Live)>, Failed> {

@@ -76,7 +76,7 @@ async fn restore(ctx: &Context, maps: &[String]) -> Result<(), Failed> {
 }
 
 async fn save(ctx: &Context, maps: &[String]) {
-    let mut left = ctx.fleet().keys();
+    let mut left = ctx.fleet().policies();
     for map in maps {
         let (mut entries, mut room) = (Entries::new(), CAPACITY);
         left.retain(|key| {

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use mainstay_core::{
+    facts::Live,
     plan::{Guard, Refusal, Step},
     signal::Mono,
-    snapshot::Live,
 };
 use parking_lot::Mutex;
 

@@ -10,7 +10,7 @@ use mainstay_core::{
         Now, Server,
         log::{Log, LoggedProgress, Quote, UsualLines},
     },
-    snapshot::{PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{NodeRemediation, Phase};
 
@@ -50,7 +50,7 @@ pub(super) async fn read(
     ctx: &Context,
     snapshot: &PolicySnapshot,
     journal: &[Arc<NodeRemediation>],
-    (target, down_for): (&TargetSnapshot, u64),
+    (target, down_for): (&Target, u64),
     usual: &UsualLines,
     now: Now,
 ) -> Reading {
@@ -108,7 +108,7 @@ pub(super) async fn read(
         let quote = log.quote(found.as_ref().and_then(|found| found.words.as_deref())).filter(|_| may_read);
         Some((found, quote))
     });
-    let known = target.logged.clone().filter(|known| {
+    let known = target.logged_cause().cloned().filter(|known| {
         let age = now.mono.since(known.read_at);
         let is_of_this_run = container.running_since.is_some_and(|at| now.server.since(at) >= age);
         (known.has_exited || is_of_this_run) && (known.cause != Cause::DiskFull || age <= back)

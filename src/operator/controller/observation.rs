@@ -9,7 +9,8 @@ use std::{
 
 use kube::ResourceExt;
 use mainstay_core::{
-    fleet::{Replicas, Touched, Wanted},
+    fleet::{Touched, Wanted},
+    plan::Replicas,
     policy::{Key, NetworkPlan, Policy, validate_network},
     signal::{Mono, Poll, Signal, Upgrade, Wall},
 };

@@ -7,7 +7,7 @@ use mainstay_core::{
     pod::Place,
     policy::Key,
     signal::Mono,
-    snapshot::{PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use parking_lot::Mutex;
 
@@ -53,7 +53,7 @@ impl<T: Clone> Obstacles<T> {
         let key = Key::of(&snapshot.policy);
         let every = if self.get(&key).is_some() {
             OBSTACLE_READ_EVERY
-        } else if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
+        } else if snapshot.targets.iter().any(Target::may_need_a_step) {
             IN_AN_INCIDENT_READ_EVERY
         } else {
             READ_EVERY

@@ -3,7 +3,7 @@
 //! After a resync that failed, it is kept and reported until a person decides: it may be the best copy.
 
 use kube::ResourceExt;
-use mainstay_core::{plan::steps::changed_at, signal::Server, snapshot::Stop};
+use mainstay_core::{facts::Stop, plan::steps::changed_at, signal::Server};
 use mainstay_resources::{NodeRemediation, OLD_VOLUME_RELEASED, Phase, VolumeSwap};
 
 use super::context::Context;

@@ -4,9 +4,9 @@ use std::{collections::BTreeMap, net::SocketAddr, time::Duration};
 
 use futures::future::join_all;
 use mainstay_core::{
+    facts::{PeerReport, PeerView},
     pod::PodView,
     signal::PeerObservation,
-    snapshot::{PeerReport, PeerView},
 };
 use mainstay_net::{Client, Deadline, address::resolve_port};
 use mainstay_resources::policy::PortName;

@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_core::{
+    facts::{Blocked, Live, PeerView},
     plan::{
         self, Decision, DecisionContext, Guard, Hours, Outlook, Proposal, Refusal, Step, propose,
         steps::{About, acted_at},
@@ -10,7 +11,7 @@ use mainstay_core::{
     policy::Policy,
     remediation::entry::entry,
     signal::{Mono, Now, Server},
-    snapshot::{Blocked, Live, PeerView, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, policy::Mode};
 
@@ -146,7 +147,7 @@ async fn decide<'a>(
     journal: &[Arc<NodeRemediation>],
     now: Now,
 ) -> Result<(Vec<Decided<'a>>, u64), cluster::Failed> {
-    let mut ledger = if snapshot.targets.iter().any(TargetSnapshot::may_need_a_step) {
+    let mut ledger = if snapshot.targets.iter().any(Target::may_need_a_step) {
         let stored = ctx.read_recent_ledger(&snapshot.network.name).await?;
         plan::ledger::inherit_actions(stored, &snapshot.policy.id, &ctx.stores.remediations.list())
     } else if snapshot.targets.iter().any(|target| target.facts.outage.diagnosis.is_some()) {
@@ -212,7 +213,7 @@ async fn decide<'a>(
 
 /// When to decide again about a blocked step (milliseconds). Most guards end by a change that has no event of its own, such
 /// as the next observation of another replica, and most of them soon: so the interval grows with the wait.
-fn retry_after(refusal: &Refusal, target: &TargetSnapshot, now: Mono) -> u64 {
+fn retry_after(refusal: &Refusal, target: &Target, now: Mono) -> u64 {
     match (refusal.held.until, refusal.guard) {
         (Some(until), _) => until.since(now).max(AT_ONCE),
         // A node that is held back may have been healthy for weeks.
@@ -231,7 +232,7 @@ enum Begun {
 /// this one after a crash, finds it.
 async fn begin(
     ctx: &Context,
-    target: &TargetSnapshot,
+    target: &Target,
     proposal: &Proposal,
     journal: &[Arc<NodeRemediation>],
     round: &DecisionContext<'_>,
@@ -276,7 +277,7 @@ async fn begin(
 /// Decides about a proposed step again, with what the fleet state does not have. The result may be another step.
 async fn check_again(
     ctx: &Context,
-    target: &TargetSnapshot,
+    target: &Target,
     step: Step,
     round: &DecisionContext<'_>,
     others: &mut Others,
@@ -329,7 +330,7 @@ async fn check_again(
 }
 
 /// Whether the cache shows the effect of a change of rotation. The fleet state follows it a moment later.
-fn has_rotated(ctx: &Context, target: &TargetSnapshot, step: Step) -> bool {
+fn has_rotated(ctx: &Context, target: &Target, step: Step) -> bool {
     let cached = ctx.stores.pods.get(&target.pod.namespace, &target.pod.name);
     cached.is_some_and(|pod| Some(pod.rotation(ctx.now().server).place) == step.place())
 }
@@ -337,7 +338,7 @@ fn has_rotated(ctx: &Context, target: &TargetSnapshot, step: Step) -> bool {
 async fn read_live(
     ctx: &Context,
     policy: &Policy,
-    (target, step): (&TargetSnapshot, Step),
+    (target, step): (&Target, Step),
     services: Option<&cluster::ServiceList>,
     now: Now,
 ) -> Result<Live, cluster::Failed> {

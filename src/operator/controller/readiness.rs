@@ -6,7 +6,10 @@
 
 use std::sync::Arc;
 
-use mainstay_core::pod::{PodView, Switch};
+use mainstay_core::{
+    plan::steps::rotation::labelling::{has_to_catch_up, is_about_to_watch},
+    pod::{PodView, Switch},
+};
 use mainstay_resources::reported::{EventAction, EventReason};
 
 use super::{context::Context, labelling::CATCHES_UP, report};
@@ -59,8 +62,10 @@ async fn open(ctx: &Context, key: &Key) -> Option<u64> {
     }
     let (actuator, now) = (&ctx.clients.actuator, ctx.now().server);
     let is_unjudged =
-        pod.created.is_some_and(|at| now.since(at) < SEEN_WITHIN) && ctx.fleet().is_about_to_watch(&pod);
-    if pod.switch() == Switch::Gate && (is_unjudged || ctx.fleet().has_to_catch_up(&pod.uid, ctx.clock.mono())) {
+        pod.created.is_some_and(|at| now.since(at) < SEEN_WITHIN) && is_about_to_watch(&ctx.fleet(), &pod);
+    if pod.switch() == Switch::Gate
+        && (is_unjudged || ctx.fleet().members_of(&pod.uid, ctx.now()).any(has_to_catch_up))
+    {
         return Some(CATCHES_UP);
     }
     let opened =

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use mainstay_core::{
+    facts::{PodFacts, Stop},
     plan::Step,
     pod::{Place, PodView},
     policy::Key,
     remediation::Observation,
-    snapshot::{PodFacts, Stop},
 };
 use mainstay_resources::TargetIdentity;
 use mainstay_resources::reported::EventReason;

@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use mainstay_core::{pod::PodView, signal::Mono, snapshot::Stop};
+use mainstay_core::{facts::Stop, pod::PodView, signal::Mono};
 use mainstay_resources::NetworkLedgerSpec;
 use parking_lot::Mutex;
 use tokio::sync::OnceCell;

@@ -2,7 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use mainstay_core::{fleet::TEMPLATES_EVERY, policy::Key, signal::Mono, snapshot::PolicySnapshot};
+use mainstay_core::{
+    plan::steps::rollout::order::TEMPLATES_EVERY, plan::steps::rollout::order::list_outdated, policy::Key,
+    signal::Mono, snapshot::PolicySnapshot,
+};
 
 use super::context::Context;
 use crate::cluster;
@@ -28,7 +31,8 @@ pub(super) async fn read_if_due(ctx: &Context, snapshot: &PolicySnapshot, now: M
             Err(error) => return tracing::debug!(policy = %key, "{error}"),
         }
     }
-    if ctx.fleet().file_templates(&key, templates, now) {
+    ctx.fleet().file_templates(&key, templates, now);
+    if ctx.fleet().scope(&key, ctx.now()).is_some_and(|scope| list_outdated(scope).next().is_some()) {
         ctx.queues.policies.push(key, ctx.clock.mono());
     }
 }

@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use mainstay_core::fleet::{Proposals, ScheduleRequest};
+use mainstay_core::{fleet::Proposals, plan::guards::duty::ScheduleRequest};
 use mainstay_net::Client;
 
 use super::power::validator_set;

@@ -3,13 +3,13 @@
 use std::{collections::BTreeMap, net::IpAddr, sync::Arc, time::Duration};
 
 use mainstay_core::{
+    facts::PodFacts,
     fleet::{Fleet, TargetKey},
     health::{HealthState, TargetHealth},
     plan::{Decision, DecisionContext, Hours, OwnFacts, Step, propose},
     pod::PodView,
     policy::{Key, validate, validate_network},
     signal::{Mono, Now, Poll, Reading, Server, Signal},
-    snapshot::PodFacts,
 };
 use mainstay_net::{Client, Clock, SystemClock, address::Reach};
 use mainstay_resources::{Network, NetworkLedgerSpec, NodeHealthPolicy};
@@ -184,7 +184,7 @@ impl Monitor {
     }
 
     /// The snapshot of the network.
-    pub fn network(&self) -> mainstay_core::snapshot::NetworkSnapshot {
+    pub fn network(&self) -> mainstay_core::facts::NetworkSnapshot {
         self.fleet.network("net", self.clock.mono()).unwrap()
     }
 

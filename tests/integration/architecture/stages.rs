@@ -4,8 +4,8 @@ use super::source::Source;
 
 #[rustfmt::skip]
 const STAGES: &[&str] = &[
-    "encoding", "signal", "decode", "yaml", "client", "policy", "governance", "pod", "chain", "work", "health", "cause", "snapshot",
-    "incident", "plan", "remediation", "limitations", "fleet", "lib", "build",
+    "encoding", "signal", "decode", "yaml", "client", "policy", "governance", "pod", "chain", "health", "cause", "facts",
+    "journal", "replica", "keys", "fleet", "snapshot", "plan", "incident", "remediation", "limitations", "state", "views", "fleet_tests", "lib", "build",
 ];
 
 pub fn imports(source: &Source) -> Vec<String> {

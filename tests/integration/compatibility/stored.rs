@@ -6,7 +6,7 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Client, client::Body, core::cel::apply_defaults};
 use mainstay_analysis::foresight::Foresight;
 use mainstay_apiserver::Definition;
-use mainstay_core::{policy::Key, snapshot::Stop};
+use mainstay_core::{facts::Stop, policy::Key};
 use mainstay_operator::{
     cluster::{StopRef, read_stop},
     leader::{Timing, campaign},

@@ -6,7 +6,8 @@ use std::sync::{
 };
 
 use mainstay_core::{
-    fleet::{LastVote, LastVotes, LiveKeys, ScheduleRequest},
+    keys::{LastVote, LastVotes, LiveKeys},
+    plan::guards::duty::ScheduleRequest,
     signal::Mono,
 };
 use mainstay_net::Client;

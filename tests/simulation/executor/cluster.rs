@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use mainstay_core::{
+    facts::{PodFacts, PodPresent},
     plan::{
         Approval, Guard, Spending, Step,
         ledger::{self, Ask, Claim},
@@ -12,7 +13,6 @@ use mainstay_core::{
     policy::Policy,
     remediation::{Entry, Observation, Order, Outcome, Progress},
     signal::Server,
-    snapshot::{PodFacts, PodPresent},
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 

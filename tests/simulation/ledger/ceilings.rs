@@ -2,13 +2,13 @@
 //! hold all the same.
 
 use mainstay_core::{
+    facts::{Results, StepResult},
     plan::{
         Guard, Step,
         ledger::{self, Allowance, Ask, CEILING_OF_POLICY, CEILING_OF_REPLICA, MOST_TOGETHER},
     },
     policy::Policy,
     signal::Server,
-    snapshot::{Results, StepResult},
 };
 use mainstay_resources::NetworkLedgerSpec;
 

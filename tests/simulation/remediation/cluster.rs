@@ -5,11 +5,11 @@ use std::{collections::BTreeMap, sync::Arc};
 
 use fastrand::Rng;
 use mainstay_core::{
-    pod::{Owner, PodView, Rotation},
-    signal::{Mono, Now, PeerObservation, Poll, Server, Signal, Unknown, Value, Wall},
-    snapshot::{
+    facts::{
         CronJobFacts, GroupFacts, Live, NodeFacts, PeerReport, PeerView, PodFacts, PodPresent, Stop, WorkloadFacts,
     },
+    pod::{Owner, PodView, Rotation},
+    signal::{Mono, Now, PeerObservation, Poll, Server, Signal, Unknown, Value, Wall},
 };
 use mainstay_resources::{NetworkLedgerSpec, Phase};
 

@@ -9,8 +9,10 @@ use std::{
 };
 
 use mainstay_core::{
+    facts::Live,
     fleet::{Fleet, TargetKey},
     health::HealthState,
+    incident::Observations,
     incident::{Handling, Outages},
     plan::{
         Decision, DecisionContext, Facts, Guard, GuardResult, Hours, OwnFacts, Step, all,
@@ -20,7 +22,7 @@ use mainstay_core::{
     policy::{BudgetLimit, Key, NetworkPlan, Policy},
     remediation::{Effect, End, Event, Executor, Order, Outcome},
     signal::{Mono, Server},
-    snapshot::{Live, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef, policy::Mode};
 
@@ -134,7 +136,7 @@ impl Run {
     pub fn watch_outages(&mut self) {
         let Some(mut snapshot) = self.snapshot.as_deref().cloned() else { return };
         let now = self.cluster.clocks();
-        let seen = self.fleet.observations(&snapshot, now.mono);
+        let seen = Observations::of(&self.fleet, &snapshot, now.mono);
         self.outages.observe(&mut snapshot, &seen, now);
         let open = || self.cluster.journals.values().filter(|of| !of.phase.is_final());
         let handling =
@@ -186,7 +188,7 @@ impl Run {
     fn with_facts<T>(
         &self,
         snapshot: &PolicySnapshot,
-        target: &TargetSnapshot,
+        target: &Target,
         live: &Live,
         record: &NetworkLedgerSpec,
         then: impl FnOnce(&Facts<'_>) -> T,

@@ -6,7 +6,7 @@ use crate::{
     health::HealthState,
     policy::Policy,
     signal::{Mono, Signal, words::number},
-    snapshot::{PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -18,17 +18,17 @@ pub enum Difference {
 }
 
 /// The most telling first.
-fn list_properties(policy: &Policy, target: &TargetSnapshot) -> [Option<Difference>; 4] {
+fn list_properties(policy: &Policy, target: &Target) -> [Option<Difference>; 4] {
     let stands = target.facts.health.critical().any(|finding| finding.signal == Some(Signal::Head));
     [
         policy.node_container(&target.pod).map(|container| Difference::Image(container.image.clone())),
         target.pod.revision().map(|revision| Difference::Template(revision.to_owned())),
         target.pod.node.clone().map(Difference::Machine),
-        target.upgrade.last_height.filter(|_| stands).map(Difference::Height),
+        target.last_block().map(|(height, _)| height).filter(|_| stands).map(Difference::Height),
     ]
 }
 
-fn fails(target: &TargetSnapshot, now: Mono) -> bool {
+fn fails(target: &Target, now: Mono) -> bool {
     target.facts.health.critical().any(|finding| now.since(finding.breach_since) >= crate::health::PAUSE)
         || target.pod.waiting_reason == "CrashLoopBackOff"
 }
@@ -57,7 +57,7 @@ impl Difference {
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let is_open = found.is_vague()
         && found.cause != Cause::Starting
-        && case.target.upgrade.bad_release.is_none()
+        && case.target.facts.bad_release.is_none()
         && fails(case.target, case.now.mono);
     let Some(difference) = case.difference.filter(|_| is_open) else { return found };
     let add = |shared: String| format!("{}; all failing pods {shared}, and no working one does", found.evidence);

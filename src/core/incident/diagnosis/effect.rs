@@ -4,10 +4,10 @@ use mainstay_resources::{Family, policy::Role, reported::Cause};
 
 use crate::{
     cause::{Effect, EffectKind},
+    facts::Pace,
     health::HealthState,
     incident::Case,
     signal::Unknown,
-    snapshot::Pace,
 };
 
 impl Effect {
@@ -27,8 +27,8 @@ impl Effect {
 }
 
 fn find_effect_on_node(case: &Case<'_>, diagnosed: Cause) -> Effect {
-    let (symptoms, health, pod) = (case.symptoms, &case.target.facts.health, &case.symptoms.pod);
-    let is_silent = symptoms.silent_since.is_some();
+    let (health, pod) = (&case.target.facts.health, &case.target.pod);
+    let is_silent = case.silent_since().is_some();
     let is_stopped = pod.terminating || (!pod.waiting_reason.is_empty() && !pod.initialises());
     let by_rule = || {
         let kinds: Vec<_> = health.critical().filter_map(|of| of.signal).map(Effect::of_signal).collect();
@@ -40,14 +40,14 @@ fn find_effect_on_node(case: &Case<'_>, diagnosed: Cause) -> Effect {
         Cause::MachineLost => EffectKind::Down,
         _ if is_stopped => EffectKind::Down,
         Cause::Starting if is_silent || !pod.ready => EffectKind::Starting,
-        _ if matches!(symptoms.problem, Some(Unknown::Invalid(_))) => EffectKind::Errors,
+        _ if matches!(case.problem(), Some(Unknown::Invalid(_))) => EffectKind::Errors,
         _ if health.is_intermittent() => EffectKind::UnreliableAnswers,
         _ if is_silent && (pod.ready || diagnosed == Cause::Hung) => EffectKind::NoAnswers,
         _ if is_silent => EffectKind::Down,
         _ => by_rule().unwrap_or(match diagnosed {
             Cause::Behind => EffectKind::Behind,
             Cause::Stalled | Cause::ChainHalted => EffectKind::NoBlocks,
-            _ if health.kind == HealthState::Unknown && symptoms.find_missing_delivery().is_none() => {
+            _ if health.kind == HealthState::Unknown && case.find_missing_delivery().is_none() => {
                 EffectKind::Unobserved
             }
             Cause::Starting => EffectKind::Starting,
@@ -55,11 +55,11 @@ fn find_effect_on_node(case: &Case<'_>, diagnosed: Cause) -> Effect {
         }),
     };
     let is_lag = matches!(kind, EffectKind::NoBlocks | EffectKind::Behind);
-    Effect { kind, blocks: symptoms.lag.filter(|_| is_lag).unwrap_or(0) }
+    Effect { kind, blocks: case.target.lag.filter(|_| is_lag).unwrap_or(0) }
 }
 
 fn find_effect_on_validator(case: &Case<'_>, on_node: Effect) -> Effect {
-    let (policy, facts, blocks) = (case.policy, &case.target.facts, case.target.missed_blocks);
+    let (policy, facts, blocks) = (case.policy, &case.target.facts, case.target.role.signing.missed_blocks);
     let shows = |kind| facts.health.critical().any(|of| of.signal.map(Effect::of_signal) == Some(kind));
     // The member of a failover group may be a standby.
     let cannot_sign = matches!(on_node.kind, EffectKind::Down | EffectKind::StoppedAtUpgrade)
@@ -71,10 +71,9 @@ fn find_effect_on_validator(case: &Case<'_>, on_node: Effect) -> Effect {
         if policy.family == Family::Solana { EffectKind::NoVotes } else { EffectKind::Jailed }.into()
     } else if facts.pace == Some(Pace::Signs) {
         EffectKind::SignsWithoutAnswers.into()
-    } else if case.target.owes_attestation {
+    } else if case.target.role.signing.owes_attestation {
         EffectKind::NoAttestations.into()
-    } else if case.symptoms.find_missing_delivery().is_some()
-        && facts.health.critical().all(|finding| finding.intermittent)
+    } else if case.find_missing_delivery().is_some() && facts.health.critical().all(|finding| finding.intermittent)
     {
         EffectKind::MissesBlocks.into()
     } else if blocks == 0 && !cannot_sign && !shows(EffectKind::NoSignatures) {

@@ -50,7 +50,7 @@ pub(super) fn explain_lost_power(case: &Case<'_>, finding: &Finding) -> Option<D
     if (finding.signal, case.policy.family) != (Some(Signal::DutiesLost), Family::CometBFT) {
         return None;
     }
-    match case.symptoms.is_jailed {
+    match case.micros(Signal::Jailed).map(|jailed| jailed > 0) {
         Some(false) => None,
         Some(true) => {
             Some(Diagnosis::new(Cause::Key, Signal::Jailed.describe(&Value::Whole(1))).with_advice(UNJAIL))

@@ -11,17 +11,13 @@ mod release;
 mod shared;
 mod signals;
 
-use std::sync::Arc;
-
 use mainstay_resources::reported::Cause;
 
 use crate::{
-    cause::{Diagnosis, LoggedCause},
-    pod::PodView,
+    cause::Diagnosis,
     policy::Policy,
-    replica::roles::MissingWork,
-    signal::{Fault, Mono, Now, Progress, Signal, Unknown},
-    snapshot::TargetSnapshot,
+    signal::{Mono, Now, Reading, Signal, Unknown},
+    snapshot::Target,
 };
 
 #[cfg(test)]
@@ -31,55 +27,13 @@ pub use comparison::Difference;
 pub(super) use pod::{find_crash_loop, has_not_recovered_from_exit};
 pub use shared::SharedFault;
 
-/// What is known of a target beside its health.
-#[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
-pub struct Symptoms {
-    pub pod: Arc<PodView>,
-    /// Whether this pod has ever answered.
-    pub has_answered: bool,
-    /// Since when no poll has succeeded.
-    pub silent_since: Option<Mono>,
-    /// Why its newest answer is unusable, or why it cannot be asked.
-    pub problem: Option<Unknown>,
-    /// What shows that its last failure was its own fault.
-    pub fault: Option<Fault>,
-    pub logged: Option<LoggedCause>,
-    pub quote: Option<crate::signal::log::Quote>,
-    /// Blocks behind the network.
-    pub lag: Option<u64>,
-    /// The age of its newest block (milliseconds).
-    pub block_age: Option<u64>,
-    pub has_no_peers: bool,
-    pub missing_work: Option<MissingWork>,
-    pub past: crate::replica::Past,
-    pub repeated_crashes: Option<(Mono, Mono)>,
-    /// Of its head, as of its last block.
-    pub trend: Progress,
-    pub disk_is_full: bool,
-    /// The signal by which it reports that its signer or its execution client is offline.
-    pub offline_partner: Option<Signal>,
-    /// `None` if no source says.
-    pub is_jailed: Option<bool>,
-    /// Whether its replica has ever shown a signing key.
-    pub has_signed: bool,
-}
-
-impl Symptoms {
-    /// What a validator, a relayer or an oracle has not done although no rule breaches.
-    fn find_missing_delivery(&self) -> Option<(Cause, &'static str)> {
-        let misses = self.past.fault(Signal::LastSignedAge).is_some_and(|fault| fault.is_unreliable);
-        let missing = self.missing_work.and_then(|missing| Some((missing.cause?, missing.what)));
-        missing.or(misses.then_some((Cause::Stalled, "it signs only now and then")))
-    }
-}
-
 /// Everything that a diagnosis is based on.
 #[derive(Clone, Copy, Debug)]
 pub struct Case<'a> {
     pub policy: &'a Policy,
-    pub target: &'a TargetSnapshot,
-    pub symptoms: &'a Symptoms,
+    pub target: &'a Target,
+    /// Whether its replica has ever shown a signing key.
+    pub has_signed: bool,
     /// How its Kubernetes node is lost, such as `is not ready`.
     pub lost_machine: Option<&'a str>,
     pub chain_halted: bool,
@@ -90,6 +44,57 @@ pub struct Case<'a> {
     /// Its last diagnosis in this outage.
     pub before: Option<&'a Diagnosis>,
     pub now: Now,
+}
+
+impl<'a> Case<'a> {
+    /// Without what only other pods, its chain and its machine show.
+    pub const fn alone(policy: &'a Policy, target: &'a Target, now: Now) -> Self {
+        Self {
+            policy,
+            target,
+            has_signed: false,
+            lost_machine: None,
+            chain_halted: false,
+            shared_fault: None,
+            difference: None,
+            any_answered: true,
+            before: None,
+            now,
+        }
+    }
+
+    /// A current value in millionths.
+    fn micros(&self, signal: Signal) -> Option<i128> {
+        self.target.values.read(signal, self.now.mono).known()?.value.micros()
+    }
+
+    /// Since when no poll has succeeded.
+    pub(super) fn silent_since(&self) -> Option<Mono> {
+        self.target
+            .values
+            .last_known(Signal::Reachable)
+            .find(|last| self.micros(Signal::Reachable) == Some(0) && last.micros == 0)
+            .map(|last| last.since)
+    }
+
+    /// Why its newest answer is unusable, or why it cannot be asked.
+    fn problem(&self) -> Option<Unknown> {
+        [Signal::Reachable, Signal::Head].into_iter().find_map(|signal| {
+            match self.target.values.read(signal, self.now.mono) {
+                Reading::Unknown(why @ (Unknown::Invalid(_) | Unknown::WrongChain(_) | Unknown::OurSide(_))) => {
+                    Some(why)
+                }
+                _ => None,
+            }
+        })
+    }
+
+    /// What a validator, a relayer or an oracle has not done although no rule breaches.
+    fn find_missing_delivery(&self) -> Option<(Cause, &'static str)> {
+        let misses = self.target.past.fault(Signal::LastSignedAge).is_some_and(|fault| fault.is_unreliable);
+        let missing = self.target.missing_work.and_then(|missing| Some((missing.cause?, missing.what)));
+        missing.or(misses.then_some((Cause::Stalled, "it signs only now and then")))
+    }
 }
 
 /// The cause that explains most: a full disk before the crash that it leads to, and that before the silence.
@@ -114,6 +119,6 @@ pub fn diagnose(case: &Case<'_>) -> Diagnosis {
     if let Some(obstacle) = case.target.facts.restart_obstacle.as_ref().filter(|_| found.depth() == 1) {
         found.own_advice.clone_from(obstacle);
     }
-    found.may_sign = case.symptoms.has_signed || case.target.facts.possible_key.is_some();
+    found.may_sign = case.has_signed || case.target.facts.possible_key.is_some();
     found
 }

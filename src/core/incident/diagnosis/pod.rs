@@ -2,11 +2,11 @@
 
 use crate::{
     cause::{Cause, Diagnosis},
+    facts::{Start, SyncFacts},
     incident::Case,
     pod::PodView,
     policy::reads_op_node,
     signal::Mono,
-    snapshot::{Start, SyncFacts},
 };
 
 /// A crash is noticed up to a few polls before the kubelet records it, and clocks differ (milliseconds).
@@ -25,13 +25,13 @@ impl Diagnosis {
 
 pub(super) fn lost_machine(case: &Case<'_>) -> Option<Diagnosis> {
     let how = case.lost_machine?;
-    Some(Diagnosis::new(Cause::MachineLost, format!("its Kubernetes node {} {how}", case.target.node)))
+    Some(Diagnosis::new(Cause::MachineLost, format!("its Kubernetes node {} {how}", case.target.pod.machine())))
 }
 
 /// Each kill begins the start again, so it never ends. Kubernetes names the probe only in events, which Mainstay does not read.
 pub(super) fn killed_by_probe(case: &Case<'_>) -> Option<Diagnosis> {
-    let pod = &case.symptoms.pod;
-    case.symptoms.repeated_crashes.filter(|_| has_not_recovered_from_exit(case))?;
+    let pod = &case.target.pod;
+    case.target.find_repeated_crashes(case.now.mono).filter(|_| has_not_recovered_from_exit(case))?;
     let (kind, allowed) = case.policy.node_container(pod)?.find_impatient_probe(pod)?;
     let evidence = format!(
         "its {kind} probe ends it again and again before it has started: the probe allows about {} s",
@@ -42,7 +42,7 @@ pub(super) fn killed_by_probe(case: &Case<'_>) -> Option<Diagnosis> {
 }
 
 pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
-    let pod = &case.symptoms.pod;
+    let pod = &case.target.pod;
     let exit = pod
         .known_exit
         .filter(|exit| !exit.is_inferred && (pod.fatal_exit || has_not_recovered_from_exit(case)))?;
@@ -53,27 +53,27 @@ pub(super) fn known_exit(case: &Case<'_>) -> Option<Diagnosis> {
 
 /// Whether the pod has not answered since its last exit. An exit of last week explains no hang of today.
 pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
-    let (symptoms, now) = (case.symptoms, case.now);
-    let Some(exited_at) = symptoms.pod.exited_at else { return false };
+    let now = case.now;
+    let Some(exited_at) = case.target.pod.exited_at else { return false };
     let ago = now.server.since(exited_at);
-    !symptoms.pod.waiting_reason.is_empty()
-        || symptoms.silent_since.is_some_and(|since| ago <= now.mono.since(since) + EXIT_SLACK)
+    !case.target.pod.waiting_reason.is_empty()
+        || case.silent_since().is_some_and(|since| ago <= now.mono.since(since) + EXIT_SLACK)
 }
 
 /// The first of its repeated crashes, while it is down by the last. The kubelet says `CrashLoopBackOff` only while it waits.
 pub(crate) fn find_crash_loop(case: &Case<'_>) -> Option<Mono> {
-    let (first, last) = case.symptoms.repeated_crashes?;
+    let (first, last) = case.target.find_repeated_crashes(case.now.mono)?;
     let may_start = case.now.mono.since(last) > crate::incident::LONGEST_PATIENCE;
     (has_not_recovered_from_exit(case) && !may_start).then_some(first)
 }
 
 pub(super) fn crash_loop(case: &Case<'_>) -> Option<Diagnosis> {
-    find_crash_loop(case).map(|_| Diagnosis::of_repeated_crashes(&case.symptoms.pod))
+    find_crash_loop(case).map(|_| Diagnosis::of_repeated_crashes(&case.target.pod))
 }
 
 /// Without a source, the pod's readiness is all that is known.
 pub(super) fn not_ready(case: &Case<'_>) -> Option<Diagnosis> {
-    if !case.policy.sources.is_empty() || case.symptoms.pod.ready {
+    if !case.policy.sources.is_empty() || case.target.pod.ready {
         return None;
     }
     let has_just_started = case.target.facts.running_for.is_none_or(|age| age < case.policy.limits.warm_up);
@@ -87,7 +87,7 @@ pub(super) fn not_ready(case: &Case<'_>) -> Option<Diagnosis> {
 
 pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
     const EVENTS: &str = "read the pod's events: kubectl describe pod";
-    let pod = &case.symptoms.pod;
+    let pod = &case.target.pod;
     if pod.terminating {
         return Some(if pod.deleted_by.is_some_and(|due| case.now.server.since(due) > ENDING_SLACK) {
             Diagnosis::new(Cause::Hung, "the pod is Terminating, and has not ended")
@@ -126,8 +126,8 @@ pub(super) fn not_running(case: &Case<'_>) -> Option<Diagnosis> {
 /// `has_exited`: which of the two kinds of lines counts.
 pub(super) fn logged_line(case: &Case<'_>, has_exited: bool) -> Option<Diagnosis> {
     let logged =
-        case.symptoms.logged.as_ref().filter(|logged| logged.has_exited == has_exited && !logged.is_inferred())?;
-    if has_exited && !has_not_recovered_from_exit(case) && case.symptoms.pod.running_since.is_some() {
+        case.target.logged_cause().filter(|logged| logged.has_exited == has_exited && !logged.is_inferred())?;
+    if has_exited && !has_not_recovered_from_exit(case) && case.target.pod.running_since.is_some() {
         return None;
     }
     let diagnosis = Diagnosis::new(logged.cause, &logged.evidence);
@@ -161,13 +161,12 @@ fn find_start(case: &Case<'_>, found: &Diagnosis) -> Option<&'static str> {
 
 /// The innermost error explains a crash loop or a symptom. What a process logged before it hung, or logs while it starts, does not.
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
-    let (pod, is_in_a_loop) = (&case.symptoms.pod, find_crash_loop(case).is_some());
+    let (pod, is_in_a_loop) = (&case.target.pod, find_crash_loop(case).is_some());
     let crashes = is_in_a_loop || pod.waiting_reason == "CrashLoopBackOff" || pod.fatal_exit;
     if let Some(evidence) = find_start(case, &found).filter(|_| !crashes) {
         return Diagnosis::new(Cause::Starting, evidence);
     }
-    let logged =
-        case.symptoms.logged.as_ref().filter(|logged| logged.is_inferred() && logged.has_exited == crashes);
+    let logged = case.target.logged_cause().filter(|logged| logged.is_inferred() && logged.has_exited == crashes);
     let by_exit = pod
         .known_exit
         .filter(|exit| exit.is_inferred && crashes)

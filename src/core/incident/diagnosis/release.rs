@@ -9,7 +9,9 @@ use crate::{
 pub(super) fn refine(case: &Case<'_>, found: Diagnosis) -> Diagnosis {
     let (facts, chain) = (&case.target.upgrade, &case.target.chain);
     let is_vague = found.is_vague() || found.cause == Cause::UpgradeNeeded;
-    if let Some(failure) = facts.bad_release.as_ref().filter(|_| is_vague || found.cause == Cause::Configuration) {
+    if let Some(failure) =
+        case.target.facts.bad_release.as_ref().filter(|_| is_vague || found.cause == Cause::Configuration)
+    {
         // Only the time speaks against the release, but a rollout stops for it.
         return Diagnosis { lasting: true, ..Diagnosis::guess(Cause::BadRelease, failure) };
     }

@@ -1,12 +1,10 @@
 //! Causes that only the comparison of several pods shows. In one pod alone, each looks like a hang.
 
-use std::collections::BTreeMap;
-
 use crate::{
     cause::{Cause, Diagnosis},
-    incident::{Case, Symptoms},
+    incident::Case,
     signal::Now,
-    snapshot::{PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -17,17 +15,17 @@ pub enum SharedFault {
 }
 
 impl SharedFault {
-    /// `symptoms`: those of the targets that are not healthy, by uid.
-    pub fn find(snapshot: &PolicySnapshot, symptoms: &BTreeMap<String, Symptoms>, now: Now) -> Option<Self> {
-        let is_unreachable = |target: &TargetSnapshot| {
-            let symptoms = symptoms.get(&target.facts.uid);
-            symptoms.is_some_and(|of| of.pod.ready && of.silent_since.is_some() && of.fault.is_none())
+    pub fn find(snapshot: &PolicySnapshot, now: Now) -> Option<Self> {
+        let is_unreachable = |target: &Target| {
+            let is_silent =
+                !target.is_healthy() && target.current(crate::signal::Signal::Reachable, now.mono) == Some(0);
+            target.pod.ready && is_silent && target.values.fault.is_none()
         };
         // A firewall may refuse connections too, but in a lone pod that is more likely a process that has closed its port.
         let is_unusual = snapshot.targets.len() > 1 || snapshot.targets.iter().any(|target| target.facts.cut_off);
         // A pod that was just replaced has had no chance to answer.
         let most_have_answered =
-            2 * symptoms.values().filter(|pod| pod.has_answered).count() > snapshot.targets.len();
+            2 * snapshot.targets.iter().filter(|target| target.has_answered()).count() > snapshot.targets.len();
         if is_unusual && most_have_answered && snapshot.targets.iter().all(is_unreachable) {
             return Some(Self::Unreachable);
         }

@@ -9,10 +9,10 @@ use super::key;
 
 use crate::{
     cause::{Cause, Diagnosis},
+    facts::Start,
     health::Finding,
     incident::{Case, diagnosis::has_not_recovered_from_exit},
     signal::{Fault, Progress, Signal, Unknown, Value},
-    snapshot::Start,
 };
 
 /// A shorter breach (milliseconds) may be a pause between two blocks of a slow node.
@@ -91,14 +91,14 @@ fn explain_finding(case: &Case<'_>, finding: &Finding) -> Option<Diagnosis> {
 
 /// What no restart repairs. A warning is enough, unless it is about the future.
 pub(super) fn lasting_fault(case: &Case<'_>) -> Option<Diagnosis> {
-    if let Some(Unknown::WrongChain(chain)) = &case.symptoms.problem {
+    if let Some(Unknown::WrongChain(chain)) = &case.problem() {
         let diagnosis = Diagnosis::new(Cause::Configuration, format!("it belongs to another chain: {chain}"));
         return Some(diagnosis.with_advice("correct the Network's chainId, or the policy's selector"));
     }
     if let Some(refusal) = &case.target.facts.refusal_to_sign {
         return Some(Diagnosis::new(Cause::Key, refusal).with_advice(REFUSAL_ADVICE));
     }
-    if case.symptoms.disk_is_full {
+    if case.micros(Signal::DiskUsedRatio) >= Some(990_000) {
         return Some(Diagnosis::new(Cause::DiskFull, "at least 99% of its disk is used"));
     }
     let counts = |finding: &&Finding| {
@@ -136,8 +136,7 @@ pub(super) fn chain(case: &Case<'_>) -> Option<Diagnosis> {
 
 /// A target that gives no answer, or a useless one.
 pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
-    let symptoms = case.symptoms;
-    match &symptoms.problem {
+    match &case.problem() {
         Some(Unknown::OurSide(why)) => {
             let diagnosis = Diagnosis::new(Cause::Configuration, format!("Mainstay cannot ask it: {why}"));
             return Some(Diagnosis { lasting: false, ..diagnosis });
@@ -150,19 +149,22 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
         }
         _ => {}
     }
-    symptoms.silent_since?;
+    case.silent_since()?;
     if has_not_recovered_from_exit(case) {
-        let evidence = format!("it has not answered since its container ended: {}", symptoms.pod.last_exit);
+        let evidence = format!("it has not answered since its container ended: {}", case.target.pod.last_exit);
         return Some(Diagnosis::new(Cause::Starting, evidence));
     }
-    if symptoms.has_answered && case.target.facts.start == Start::NoAnswerYet {
+    if case.target.has_answered() && case.target.facts.start == Start::NoAnswerYet {
         return Some(Diagnosis::new(Cause::Starting, "it has not answered since its container was restarted"));
     }
-    if symptoms.has_answered {
-        let port =
-            if symptoms.fault == Some(Fault::Hung) { ", although its port accepts connections" } else { "" };
+    if case.target.has_answered() {
+        let port = if case.target.values.fault == Some(Fault::Hung) {
+            ", although its port accepts connections"
+        } else {
+            ""
+        };
         let diagnosis = Diagnosis::new(Cause::Hung, format!("it answered before, and no longer does{port}"));
-        let may_be_cut_off = symptoms.fault.is_none() && symptoms.pod.ready;
+        let may_be_cut_off = case.target.values.fault.is_none() && case.target.pod.ready;
         let advice =
             "it is ready and accepts no connection from Mainstay: check NetworkPolicies, then read the pod's log";
         return Some(if may_be_cut_off { diagnosis.with_advice(advice) } else { diagnosis });
@@ -170,16 +172,16 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
     if case.target.facts.hung {
         return Some(Diagnosis::new(Cause::Hung, "its port accepts connections, and does not answer"));
     }
-    let age = symptoms.pod.started.map_or(0, |started| case.now.server.since(started));
+    let age = case.target.pod.started.map_or(0, |started| case.now.server.since(started));
     let warm_up = case.policy.limits.warm_up;
     Some(if !case.any_answered && age > warm_up {
         // The kubelet's probe shows whether the start is over.
-        let likely = if symptoms.pod.ready { Cause::Configuration } else { Cause::Starting };
+        let likely = if case.target.pod.ready { Cause::Configuration } else { Cause::Starting };
         let diagnosis = Diagnosis::new(likely, "no pod of the policy has answered on this port yet");
         let advice = "check the port in the policy, that the node listens on the pod's address, and that \
                       NetworkPolicies admit Mainstay; otherwise read the pod's log";
         // A first start may take hours.
-        Diagnosis { lasting: false, is_guess: symptoms.pod.ready, ..diagnosis.with_advice(advice) }
+        Diagnosis { lasting: false, is_guess: case.target.pod.ready, ..diagnosis.with_advice(advice) }
     } else if age.saturating_sub(case.now.mono.since(case.target.facts.first_seen)) > warm_up {
         Diagnosis::new(Cause::Hung, "it does not answer")
     } else {
@@ -189,8 +191,11 @@ pub(super) fn answers(case: &Case<'_>) -> Option<Diagnosis> {
 
 /// A target that answers: what its rules have found.
 pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
-    let (symptoms, health) = (case.symptoms, &case.target.facts.health);
-    if let Some(signal) = symptoms.offline_partner {
+    let health = &case.target.health;
+    if let Some(signal) = [(Signal::SignerAnswers, 0), (Signal::ExecutionOffline, 1_000_000)]
+        .into_iter()
+        .find_map(|(signal, offline)| (case.micros(signal) == Some(offline)).then_some(signal))
+    {
         return if case.policy.role == Role::Signer {
             Diagnosis::new(Cause::Failing, "its own health check fails")
         } else {
@@ -209,7 +214,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
     let is_brief = |of: &Finding| !of.firing && case.now.mono.since(of.breach_since) < BRIEF;
     let first = critical.min_by_key(|of| (is_brief(of), of.clearing, consequence(of)));
     let Some(finding) = first else {
-        if let Some((cause, what)) = symptoms.find_missing_delivery() {
+        if let Some((cause, what)) = case.find_missing_delivery() {
             let diagnosis = Diagnosis::new(cause, what);
             return match case.policy.role {
                 Role::Oracle => diagnosis.with_advice(ORACLE_ADVICE),
@@ -226,7 +231,7 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
                 _ => diagnosis,
             };
         }
-        if let Some(before) = case.before.filter(|_| symptoms.past.find_loss_since().is_some()) {
+        if let Some(before) = case.before.filter(|_| case.target.past.find_loss_since().is_some()) {
             return before.clone();
         }
         if case.target.chain.split {
@@ -236,11 +241,15 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         }
         // Without another head to compare with, no rule shows a lag.
         let rises = case.now.mono.since(case.target.facts.head_risen_at) < BRIEF;
-        return if let Some(age) = symptoms.block_age.filter(|age| rises && *age > 2 * BRIEF) {
+        return if let Some(age) = case
+            .micros(Signal::BlockTimeSkew)
+            .and_then(|age| u64::try_from(age / 1_000).ok())
+            .filter(|age| rises && *age > 2 * BRIEF)
+        {
             Diagnosis::new(Cause::Behind, format!("its head rises, but its newest block is {} s old", age / 1000))
-        } else if symptoms.has_no_peers && !rises {
+        } else if case.micros(Signal::Peers) == Some(0) && !rises {
             Diagnosis::new(Cause::Upstream, "it has no peers, and gets no new blocks")
-        } else if symptoms.has_answered || !symptoms.pod.ready {
+        } else if case.target.has_answered() || !case.target.pod.ready {
             Diagnosis::new(Cause::Unknown, &health.unknown).with_advice("check the policy's telemetry")
         } else {
             Diagnosis::new(Cause::Starting, "it has not been observed yet")
@@ -254,13 +263,15 @@ pub(super) fn rules(case: &Case<'_>) -> Diagnosis {
         return before.clone();
     }
     match explain_finding(case, finding) {
-        Some(found) if symptoms.has_no_peers && matches!(found.cause, Cause::Stalled | Cause::Behind) => {
+        Some(found)
+            if case.micros(Signal::Peers) == Some(0) && matches!(found.cause, Cause::Stalled | Cause::Behind) =>
+        {
             Diagnosis::new(Cause::Upstream, format!("it has no peers, and {}", found.evidence))
         }
         // A slow node stands between its blocks.
         Some(found)
             if finding.signal == Some(Signal::Head)
-                && matches!(symptoms.trend, Progress::Loses { .. })
+                && matches!(case.target.values.heads.trend(), Progress::Loses { .. })
                 && case.now.mono.since(case.target.facts.head_risen_at) < 2 * BRIEF =>
         {
             Diagnosis::new(Cause::Behind, found.evidence)

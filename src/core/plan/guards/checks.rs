@@ -3,14 +3,14 @@
 use mainstay_resources::policy::Mode;
 
 use crate::{
+    facts::{Blocked, Dependency, NodeFacts, Plan, PodFacts, Stop, Trial, WorkloadFacts},
+    fleet::GROWTH,
     plan::{
         Facts, Hours, Step,
-        facts::GROWTH,
         ledger::{self, budget::Reached},
     },
     policy::required_healthy,
     signal::{Mono, Server, Signal},
-    snapshot::{Blocked, Dependency, NodeFacts, Plan, PodFacts, Stop, Trial, WorkloadFacts},
 };
 
 /// An older cache (milliseconds) is not trusted; the watch renews it every 25 s.

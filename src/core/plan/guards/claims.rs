@@ -5,9 +5,9 @@ use std::borrow::Cow;
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec};
 
 use crate::{
+    facts::{Blocked, TargetFacts},
     plan::{Facts, ledger::ownership},
     policy::Policy,
-    snapshot::{Blocked, TargetFacts},
 };
 
 impl Facts<'_> {

@@ -2,9 +2,9 @@
 
 use super::checks;
 use crate::{
+    facts::{Blocked, GroupFacts, NodeFacts, PodFacts},
     plan::Facts,
     signal::Signal,
-    snapshot::{Blocked, GroupFacts, NodeFacts, PodFacts},
 };
 
 /// A pod that terminates normally ends its signing term itself; on a lost Kubernetes node it never terminates. The cache has

@@ -3,8 +3,8 @@
 use mainstay_resources::policy::Role;
 
 use crate::{
+    facts::{Blocked, CronJobFacts},
     plan::Facts,
-    snapshot::{Blocked, CronJobFacts},
 };
 
 /// The target does not sign, and the `CronJob` exists, is suspended and may be run. A manual request may name another one

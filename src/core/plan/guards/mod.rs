@@ -3,12 +3,15 @@
 
 pub(crate) mod checks;
 pub(crate) mod claims;
+pub mod duty;
 pub(crate) mod failover;
 pub(crate) mod job;
 pub(crate) mod overload;
+pub(super) mod pace;
 pub(crate) mod peers;
 mod progress;
-pub(crate) mod quorum;
+pub(super) mod quorum;
+pub mod removal;
 pub(crate) mod rotation;
 pub(crate) mod start;
 pub(crate) mod trial;
@@ -16,7 +19,7 @@ pub(crate) mod trial;
 use serde::{Deserialize, Serialize};
 
 use super::{Facts, Step, escalation};
-use crate::snapshot::Blocked;
+use crate::facts::Blocked;
 
 pub type Check = fn(&Facts<'_>) -> Option<Blocked>;
 type UsualCheck = fn(&Facts<'_>, Step) -> Option<Blocked>;

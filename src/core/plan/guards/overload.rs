@@ -1,7 +1,7 @@
 //! Overload looks like a hang, and each pod that leaves its Services or restarts adds to the load of the rest. The pod that
 //! left first shows which it is: an overloaded one recovers at once.
 
-use crate::{health::HealthState, plan::Facts, plan::LARGE_POLICY, snapshot::Blocked};
+use crate::{facts::Blocked, health::HealthState, plan::Facts, plan::LARGE_POLICY};
 
 /// A node that fails most requests for another reason rarely answers well for this long (milliseconds).
 const RELIEVED_AFTER: u64 = 30_000;

@@ -2,9 +2,9 @@
 //! this replica is not unhealthy.
 
 use crate::{
+    facts::{Blocked, PeerReport, PeerView},
     plan::Facts,
     signal::PeerObservation,
-    snapshot::{Blocked, PeerReport, PeerView},
 };
 
 /// Before a step on a target that does not answer, another replica must confirm that. A single replica has no peer to ask.

@@ -1,8 +1,8 @@
 //! The guards that keep a restart from discarding the work of a node.
 
 use crate::{
+    facts::{Blocked, Pace, SyncFacts},
     plan::Facts,
-    snapshot::{Blocked, Pace, SyncFacts},
 };
 
 /// A heavy block may take this many times `progress.within`: the migration of an upgrade took large nodes an hour (Kava

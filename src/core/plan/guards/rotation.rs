@@ -7,12 +7,12 @@
 use super::{checks, overload};
 use crate::{
     cause::Cause,
+    facts::Blocked,
     health::HealthState,
     health::RECOVERY,
     plan::{Facts, Step, escalation::current_record, ledger},
     pod::{Place, Rotation, ServiceFacts, Services, Switch},
     signal::Mono,
-    snapshot::Blocked,
 };
 
 /// How long the endpoints may take to follow a change (milliseconds): usually a second or two, longer under load.

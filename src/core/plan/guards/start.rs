@@ -1,9 +1,9 @@
 //! The guards that let a node start. A download, a migration or a replay of blocks begins again after a restart.
 
 use crate::{
+    facts::{Blocked, Start},
     plan::{Facts, escalation},
     signal::{Signal, words::span},
-    snapshot::{Blocked, Start},
 };
 
 pub(crate) fn pod_warms_up(facts: &Facts<'_>) -> Option<Blocked> {

@@ -5,9 +5,9 @@
 
 use super::{checks, overload};
 use crate::{
+    facts::{Blocked, Pace, Trial},
     plan::{Facts, ledger},
     signal::Signal,
-    snapshot::{Blocked, Pace, Trial},
 };
 
 pub(crate) fn telemetry_lost(facts: &Facts<'_>) -> Option<Blocked> {

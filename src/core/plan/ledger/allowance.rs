@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use mainstay_resources::{ActionRecord, policy::Role};
 
 use crate::{
+    facts::{Results, StepResult, TargetFacts, Trial, time_of_relapse},
     plan::Step,
     policy::{NetworkPlan, Policy},
     signal::{Now, Server},
-    snapshot::{Results, StepResult, TargetFacts, Trial, time_of_relapse},
 };
 
 /// A budget has one more action for an idle pod, and for each so many pods of its policy.

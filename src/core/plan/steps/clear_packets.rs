@@ -3,7 +3,7 @@
 use mainstay_resources::Action;
 
 use super::{Situation, StepSpec, Timing, Words, request, write_step};
-use crate::{policy::reads_ibc, signal::Signal, snapshot::TargetSnapshot};
+use crate::{policy::reads_ibc, signal::Signal, snapshot::Target};
 
 /// A packet and its acknowledgement take a few blocks of each chain (milliseconds).
 const WITHIN: u64 = 60_000;
@@ -36,7 +36,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..request::BASE
 };
 
-fn find_missed_packets(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+fn find_missed_packets(situation: &Situation<'_>, target: &Target) -> Option<String> {
     // The relayer clears its packets when it starts, so a request does not help against a backlog that outlasts a restart.
     // One that still gets no events then knows of no backlog, and relays only on request.
     let signals: &[Signal] = if situation.follows_failed_restart(target) {

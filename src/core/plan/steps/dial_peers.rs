@@ -4,7 +4,12 @@
 use mainstay_resources::Action;
 
 use super::{Situation, StepSpec, Timing, Words, request, write_step};
-use crate::{cause::Cause, policy::DialPeersStep, signal::Signal, snapshot::TargetSnapshot};
+use std::sync::Arc;
+
+use crate::{
+    cause::Cause, fleet::Scope, pod::PodView, policy::DialPeersStep, policy::Policy, signal::Signal,
+    snapshot::Target,
+};
 
 /// A connection takes a second, and the blocks that the node has missed a few more (milliseconds).
 const WITHIN: u64 = 30_000;
@@ -40,13 +45,16 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..request::BASE
 };
 
-fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
-    let others =
-        situation.snapshot.peers.iter().flat_map(|peers| &peers.pods).filter(|pod| pod.uid != target.facts.uid);
-    let others = others.count() as u64;
+fn find_lack_of_peers(situation: &Situation<'_>, target: &Target) -> Option<String> {
+    let others = || {
+        find_peers(situation.scope)
+            .map_or(0, |(_, pods)| pods.iter().filter(|of| of.uid != target.uid).count() as u64)
+    };
+    request::find_breaches(target).next()?;
+    let others = others();
     let found = request::find_breaches(target).filter(|_| others > 0).find(|finding| {
         let lasted = situation.now.mono.since(finding.breach_since);
-        match (finding.signal, target.peers) {
+        match (finding.signal, target.current(Signal::Peers, situation.now.mono)) {
             (Some(Signal::Peers), Some(0)) => lasted >= WITHOUT_PEERS_FOR,
             (Some(Signal::Peers), Some(peers)) => finding.firing && peers < others,
             (Some(Signal::Head), _) => {
@@ -62,6 +70,15 @@ fn find_lack_of_peers(situation: &Situation<'_>, target: &TargetSnapshot) -> Opt
 /// none, and loses nothing by further peers.
 const fn may_lack_blocks(cause: Cause) -> bool {
     matches!(cause, Cause::Stalled | Cause::Behind | Cause::Upstream | Cause::ChainHalted | Cause::Starting)
+}
+
+/// The policy whose addresses may be handed out, and its healthy pods. That of a validator never is.
+pub(in crate::plan) fn find_peers(scope: Scope<'_>) -> Option<(Arc<Policy>, Vec<Arc<PodView>>)> {
+    let peers = scope.named(&scope.policy.escalation.dial_peers.as_ref()?.from)?;
+    let healthy =
+        peers.members().filter(|of| of.is_healthy() && !of.pod.terminating).map(|of| Arc::clone(&of.pod));
+    (peers.policy.serves_clients() && peers.policy.network == scope.policy.network)
+        .then(|| (Arc::clone(&peers.entry.policy), healthy.collect()))
 }
 
 #[cfg(test)]

@@ -8,10 +8,11 @@ use super::{
     write_step,
 };
 use crate::{
+    facts::Claim,
     plan::Guard,
     policy::{GrowStep, MEASURED_WITHIN},
     signal::{Arrival, Server},
-    snapshot::{Claim, TargetSnapshot},
+    snapshot::Target,
 };
 
 const MINUTE: u64 = 60_000;
@@ -63,7 +64,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     trigger: Some(|situation| {
         let Some(step) = &situation.snapshot.policy.escalation.grow else { return Vec::new() };
-        let evidence = |target: &TargetSnapshot| Some((find_shortage(situation, step, target)?, ()));
+        let evidence = |target: &Target| Some((find_shortage(situation, step, target)?, ()));
         situation.plan_due(Step::Grow, evidence, |target, ()| plan_growth(situation, step, target))
     }),
     timing: |action| action.grow.as_ref().map(|of| Timing::within(of.within)),
@@ -85,30 +86,30 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..plan::RESIZE
 };
 
-fn find_shortage(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapshot) -> Option<String> {
-    let facts = situation.repair_facts(target);
+fn find_shortage(situation: &Situation<'_>, step: &GrowStep, target: &Target) -> Option<String> {
+    let disk_used = target.find_disk_use(situation.now.mono);
     if let Some(found) = situation.diagnose(target).filter(|found| found.cause == Cause::DiskFull)
-        && (facts.disk_used.is_none_or(|used| used >= NEARLY_FULL) || situation.is_under_way(target, Step::Grow))
+        && (disk_used.is_none_or(|used| used >= NEARLY_FULL) || situation.is_under_way(target, Step::Grow))
     {
         return Some(found.evidence);
     }
-    let used = facts.disk_used?;
+    let used = disk_used?;
     let is_soon = |arrival: &Arrival| used >= HALF_FULL && arrival.latest <= step.full_within.as_millis();
     let share = format!("{}% of its disk is used", used / 10_000);
     if used > i64::from(step.above.0) * 10_000 {
         return Some(share);
     }
-    facts.disk_full_in.filter(is_soon).map(|arrival| format!("{share}, and it is full {arrival}"))
+    target.disk_full_in.filter(is_soon).map(|arrival| format!("{share}, and it is full {arrival}"))
 }
 
-fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapshot) -> Result<Action, Obstacle> {
+fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &Target) -> Result<Action, Obstacle> {
     situation.require(Right::Grow)?;
     let name = situation.snapshot.policy.chain_claim(&target.pod).or_else(impossible)?;
     let claim = situation.inspected(target, |inspection| &inspection.claim)?;
     let Some(from) = claim.capacity.filter(|_| !claim.is_terminating) else {
         return waits(format!("claim {name} is not bound"));
     };
-    let ended = situation.last_taken(target, Step::Grow).and_then(|(_, entry)| plan::changed_at(entry));
+    let ended = situation.last_taken(target, Step::Grow).and_then(|(_, entry)| super::changed_at(entry));
     let ago = |at: Server| situation.now.server.since(at);
     if claim.request > from {
         let why = claim.resize_refusal.as_deref().unwrap_or("read its events");
@@ -127,7 +128,7 @@ fn plan_growth(situation: &Situation<'_>, step: &GrowStep, target: &TargetSnapsh
 }
 
 /// Some drivers enlarge a file system only when a pod mounts it.
-pub(super) fn find_pending_file_system(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<String> {
+pub(super) fn find_pending_file_system(situation: &Situation<'_>, target: &Target) -> Option<String> {
     let claim = situation.inspected(target, |inspection| &inspection.claim).ok()?;
     let since = claim.file_system_pending_since.filter(|_| situation.is_under_way(target, Step::Grow))?;
     // The restart of a container alone unmounts nothing.

@@ -3,7 +3,7 @@
 use mainstay_resources::{Duration, ImageAction, Phase};
 
 use super::{Class, Situation, Step, StepSpec};
-use crate::{plan::Guard, policy::Policy, snapshot::TargetSnapshot};
+use crate::{plan::Guard, policy::Policy, snapshot::Target};
 
 pub(super) const SWITCH: StepSpec = StepSpec {
     class: Class::Image,
@@ -44,14 +44,14 @@ impl Change {
 
 impl Situation<'_> {
     /// `None` for a pod that is being deleted.
-    pub(super) fn node_image<'t>(&self, target: &'t TargetSnapshot) -> Option<&'t str> {
+    pub(super) fn node_image<'t>(&self, target: &'t Target) -> Option<&'t str> {
         let container = self.snapshot.policy.node_container(&target.pod).filter(|_| !target.pod.terminating)?;
         Some(&container.image)
     }
 
     /// A change that the pod has and the journal only announces, because a process died in between. It stays due, so that the
     /// next process goes on to verify it.
-    pub(super) fn find_unrecorded_change(&self, target: &TargetSnapshot, step: Step) -> Option<Change> {
+    pub(super) fn find_unrecorded_change(&self, target: &Target, step: Step) -> Option<Change> {
         let mut entries = self.entries_of(target, step);
         let entry = entries.find(|of| of.phase() == Phase::Acting && of.spec.target.uid == target.facts.uid)?;
         let ImageAction { release, template, from, to, .. } = entry.spec.action.image()?;

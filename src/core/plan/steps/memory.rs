@@ -11,7 +11,7 @@ use crate::{
     plan::Guard,
     pod::{ContainerView, PodView},
     policy::{MemoryStep, Policy},
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 const MINUTE: u64 = 60_000;
@@ -43,7 +43,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     limits: |escalation| escalation.memory.as_ref().map(|_| StepLimits::within(WITHIN)),
     trigger: Some(|situation| {
         let Some(step) = &situation.snapshot.policy.escalation.memory else { return Vec::new() };
-        let evidence = |target: &TargetSnapshot| find_shortage(situation, target);
+        let evidence = |target: &Target| find_shortage(situation, target);
         situation.plan_due(Step::Memory, evidence, |target, known| plan_limit(situation, step, target, known))
     }),
     timing: |action| action.memory.as_ref().map(|of| Timing::within(of.within)),
@@ -72,7 +72,7 @@ impl Policy {
 }
 
 /// With the limit that the pod before had, if this one still lacks it.
-fn find_shortage(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(String, Option<Size>)> {
+fn find_shortage(situation: &Situation<'_>, target: &Target) -> Option<(String, Option<Size>)> {
     let container =
         situation.snapshot.policy.resized_container(&target.pod).filter(|_| !target.pod.terminating)?;
     let last = situation.last_taken(target, Step::Memory);
@@ -88,9 +88,9 @@ fn find_shortage(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(
     let is_under_way = last.is_some_and(|(_, entry)| !entry.phase().is_final());
     // A kill before the new limit took effect says nothing about it.
     let raised =
-        last.map(|(at, of)| plan::changed_at(of).filter(|_| of.phase() == Phase::Succeeded).unwrap_or(at));
+        last.map(|(at, of)| super::changed_at(of).filter(|_| of.phase() == Phase::Succeeded).unwrap_or(at));
     let is_new = Some(kill) > raised && now.since(kill) < REPEATED_WITHIN;
-    let kills = situation.repair_facts(target).memory_kills;
+    let kills = &target.past.memory_kills;
     // The kubelet backs off only after repeated exits, also those before this process started.
     let is_repeated = target.pod.waiting_reason == "CrashLoopBackOff"
         || kills.iter().any(|other| *other < kill && kill.since(*other) <= REPEATED_WITHIN);
@@ -101,7 +101,7 @@ fn find_shortage(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(
 fn plan_limit(
     situation: &Situation<'_>,
     step: &MemoryStep,
-    target: &TargetSnapshot,
+    target: &Target,
     known: Option<Size>,
 ) -> Result<Action, Obstacle> {
     situation.require(Right::Memory)?;

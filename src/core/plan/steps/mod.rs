@@ -1,10 +1,10 @@
-//! PURE. The steps, one per file. `CONTRIBUTING.md` says how to add one.
+//! PURE. The steps, each in one file or folder. `CONTRIBUTING.md` says how to add one.
 
 #![allow(clippy::enum_glob_use, reason = "the lists of exempt guards have up to thirty names")]
 
 pub mod clear_packets;
 pub mod dial_peers;
-mod failover;
+pub mod failover;
 pub mod grow;
 mod image;
 mod job;
@@ -14,15 +14,15 @@ mod page;
 mod plan;
 mod pull;
 mod request;
-mod restart;
+pub mod restart;
 pub mod resync;
 mod rollback;
 pub mod rollout;
-mod rotation;
+pub mod rotation;
 mod spec;
 pub mod standby;
 pub mod switch_upstream;
-mod trigger_facts;
+
 pub mod upgrade;
 
 use mainstay_resources::{Action, LedgerSeat, SeatStep};
@@ -32,10 +32,13 @@ use crate::{
     policy::{Escalation, Policy, Step},
 };
 
-pub use plan::{Right, acted_at, changed_at, recovers};
+pub use crate::{
+    journal::{acted_at, changed_at},
+    policy::Right,
+};
+pub use plan::recovers;
 use spec::write_step;
 pub use spec::{About, Class, Due, Situation, StepLimits, StepSpec, Timing, Verification, Words};
-pub(crate) use trigger_facts::{HealthyNode, PodDetails, TriggerFacts, Voter};
 
 impl Step {
     pub const fn spec(self) -> &'static StepSpec {

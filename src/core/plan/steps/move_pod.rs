@@ -11,6 +11,7 @@ use super::{
     write_step,
 };
 use crate::{
+    facts::{Blocked, Plan, PodFacts},
     health::HealthState,
     plan::{
         Facts, Guard, all,
@@ -18,7 +19,7 @@ use crate::{
     },
     policy::MoveStep,
     signal::Signal,
-    snapshot::{Blocked, Plan, PodFacts, TargetSnapshot},
+    snapshot::Target,
 };
 
 pub(super) const SPEC: StepSpec = StepSpec {
@@ -60,7 +61,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     },
     trigger: Some(|situation| {
         let Some(step) = situation.snapshot.policy.escalation.r#move else { return Vec::new() };
-        let evidence = |target: &TargetSnapshot| find_unfit_machine(situation, target);
+        let evidence = |target: &Target| find_unfit_machine(situation, target);
         situation.plan_due(Step::Move, evidence, |target, lost_for| plan_move(situation, step, target, lost_for))
     }),
     is_planned: true,
@@ -101,14 +102,15 @@ fn could_not_be_restarted(facts: &Facts<'_>) -> Option<Blocked> {
 }
 
 /// Whether its port has not even accepted a connection for a while. A hung process shows that its machine runs.
-pub fn is_silent(target: &TargetSnapshot) -> bool {
+pub fn is_silent(target: &Target) -> bool {
     let mut silences = target.facts.health.grounds().filter(|of| of.signal == Some(Signal::Reachable));
-    silences.next().is_some_and(|of| !of.clearing && !of.intermittent) && !target.accepts_connections
+    silences.next().is_some_and(|of| !of.clearing && !of.intermittent) && !target.answers.accepts_connections()
 }
 
 /// With the time for which the machine is lost; `None` if it is cordoned.
-fn find_unfit_machine(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(String, Option<u64>)> {
-    let (machine, node) = (situation.inspected(target, |inspection| &inspection.machine).ok()?, &target.node);
+fn find_unfit_machine(situation: &Situation<'_>, target: &Target) -> Option<(String, Option<u64>)> {
+    let (machine, node) =
+        (situation.inspected(target, |inspection| &inspection.machine).ok()?, target.pod.machine());
     if let Some(since) = machine.lost_since {
         let evidence = format!("its Kubernetes node {node} is not ready, and the pod does not answer");
         return is_silent(target).then(|| (evidence, Some(situation.now.server.since(since))));
@@ -122,7 +124,7 @@ fn find_unfit_machine(situation: &Situation<'_>, target: &TargetSnapshot) -> Opt
 fn plan_move(
     situation: &Situation<'_>,
     step: MoveStep,
-    target: &TargetSnapshot,
+    target: &Target,
     lost_for: Option<u64>,
 ) -> Result<Action, Obstacle> {
     situation.require(Right::Move)?;
@@ -143,26 +145,29 @@ fn plan_move(
         if let Some(claim) = &machine.shared_claim {
             return impossible(format!(
                 "several machines may write to claim {claim} at once: switch node {} off, then delete the pod by force",
-                target.node
+                target.pod.machine()
             ));
         }
-        if let Some(doubt) = situation.find_signing_doubt(target)
+        if let Some(doubt) = situation.member(target).find_signing_doubt()
             && !situation.snapshot.policy.shared_slashing_protection
         {
             return impossible(doubt);
         }
         // Unlike the guard `NeverAnswered`, this needs no word of the kubelet, which is lost too.
-        if !situation.facts.any_answered {
+        if !situation.scope.any_answered() {
             return impossible(
                 "no pod of the policy has ever answered, so its silence shows nothing: check the port",
             );
         }
     }
     if is_zone_lost(situation, target) {
-        return impossible(format!("several machines of zone {} are lost, and no pod there works", target.zone));
+        return impossible(format!(
+            "several machines of zone {} are lost, and no pod there works",
+            target.pod.zone()
+        ));
     }
     let action = MoveAction {
-        node: target.node.clone(),
+        node: target.pod.machine().into(),
         method: if lost_for.is_some() { RestartMethod::Delete } else { RestartMethod::Eviction },
         within: step.within,
         clear: Duration::from_millis(situation.snapshot.policy.clear_for()),
@@ -177,8 +182,14 @@ pub(crate) fn explain_tie(pod: &crate::pod::PodView) -> Option<&'static str> {
 }
 
 /// Volumes cannot leave their zone, and a zone that is cut off still runs.
-fn is_zone_lost(situation: &Situation<'_>, target: &TargetSnapshot) -> bool {
-    let in_zone = || situation.snapshot.targets.iter().filter(|of| !of.zone.is_empty() && of.zone == target.zone);
-    let machines: BTreeSet<_> = in_zone().map(|of| &of.node).collect();
+fn is_zone_lost(situation: &Situation<'_>, target: &Target) -> bool {
+    let in_zone = || {
+        situation
+            .snapshot
+            .targets
+            .iter()
+            .filter(|of| !of.pod.zone().is_empty() && of.pod.zone() == target.pod.zone())
+    };
+    let machines: BTreeSet<_> = in_zone().map(|of| of.pod.machine()).collect();
     machines.len() > 1 && in_zone().all(is_silent)
 }

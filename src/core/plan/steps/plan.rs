@@ -6,27 +6,17 @@ use mainstay_resources::{Action, NodeRemediation, Phase, reported::RemediationRe
 
 use super::{Class, Due, Situation, Step, StepSpec, Verification};
 use crate::{
+    facts::{Blocked, Inspection, Plan},
+    journal::acted_at,
     plan::{Facts, Guard, ledger},
     policy::Policy,
+    policy::Right,
     signal::Server,
-    snapshot::{Blocked, Inspection, Plan, TargetSnapshot},
+    snapshot::Target,
 };
 
 /// An older inspection says nothing about the present (milliseconds).
 const INSPECTION_MAX_AGE: u64 = 90_000;
-
-/// A permission that the chart grants only on request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Right {
-    Logs,
-    Grow,
-    Memory,
-    Move,
-    Resync,
-    Snapshots,
-    Upgrade,
-    ContainerRestart,
-}
 
 /// The two reasons against a step, so that `?` can return them.
 pub(super) enum Obstacle {
@@ -40,38 +30,6 @@ pub(super) fn waits<T>(why: impl Into<String>) -> Result<T, Obstacle> {
 
 pub(super) fn impossible<T>(why: impl Into<String>) -> Result<T, Obstacle> {
     Err(Obstacle::Impossible(why.into()))
-}
-
-impl Right {
-    pub const ALL: [Self; 8] = [
-        Self::Logs,
-        Self::Grow,
-        Self::Memory,
-        Self::Move,
-        Self::Resync,
-        Self::Snapshots,
-        Self::Upgrade,
-        Self::ContainerRestart,
-    ];
-
-    /// As `--granted` has it.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Logs => "logs",
-            Self::Grow => "grow",
-            Self::Memory => "memory",
-            Self::Move => "move",
-            Self::Resync => "resync",
-            Self::Snapshots => "snapshots",
-            Self::Upgrade => "upgrade",
-            Self::ContainerRestart => "containerRestart",
-        }
-    }
-
-    pub fn explain_absence(self) -> String {
-        let parent = if self == Self::Snapshots { "resync." } else { "" };
-        format!("Mainstay lacks the permission: install the chart with {parent}{}.enabled=true", self.name())
-    }
 }
 
 /// For `grow`, `memory` and `pull`.
@@ -127,8 +85,8 @@ impl<'a> Situation<'a> {
     pub(super) fn plan_due<E>(
         &self,
         step: Step,
-        evidence: impl Fn(&TargetSnapshot) -> Option<(String, E)>,
-        plan: impl Fn(&TargetSnapshot, E) -> Result<Action, Obstacle>,
+        evidence: impl Fn(&Target) -> Option<(String, E)>,
+        plan: impl Fn(&Target, E) -> Result<Action, Obstacle>,
     ) -> Vec<Due> {
         let due = self.snapshot.targets.iter().enumerate().filter_map(|(index, target)| {
             let (evidence, found) = evidence(target)?;
@@ -148,13 +106,13 @@ impl<'a> Situation<'a> {
     }
 
     pub(super) fn require(&self, right: Right) -> Result<(), Obstacle> {
-        if self.facts.is_granted(right) { Ok(()) } else { impossible(right.explain_absence()) }
+        if self.scope.fleet.is_granted(right) { Ok(()) } else { impossible(right.explain_absence()) }
     }
 
     /// A part of the target's inspection, if that is fresh.
     pub(super) fn inspected<'t, T>(
         &self,
-        target: &'t TargetSnapshot,
+        target: &'t Target,
         part: impl Fn(&'t Inspection) -> &'t Option<Result<T, String>>,
     ) -> Result<&'t T, Obstacle> {
         let fresh =
@@ -173,43 +131,30 @@ impl<'a> Situation<'a> {
     }
 
     /// The remediations of the target's replica with this step.
-    pub(super) fn entries_of(
-        &self,
-        target: &TargetSnapshot,
-        step: Step,
-    ) -> impl Iterator<Item = &'a NodeRemediation> {
+    pub(super) fn entries_of(&self, target: &Target, step: Step) -> impl Iterator<Item = &'a NodeRemediation> {
         self.entries_with(&self.snapshot.policy, step).filter(move |of| of.spec.target.slot == target.facts.slot)
     }
 
     /// Whether one of them is being verified.
-    pub(super) fn is_under_way(&self, target: &TargetSnapshot, step: Step) -> bool {
+    pub(super) fn is_under_way(&self, target: &Target, step: Step) -> bool {
         self.entries_of(target, step).any(|entry| entry.phase() == Phase::Verifying)
     }
 
     /// The last of them that was taken, and when.
-    pub(super) fn last_taken(&self, target: &TargetSnapshot, step: Step) -> Option<(Server, &'a NodeRemediation)> {
+    pub(super) fn last_taken(&self, target: &Target, step: Step) -> Option<(Server, &'a NodeRemediation)> {
         let taken = self.entries_of(target, step).filter_map(|entry| Some((acted_at(entry)?, entry)));
         taken.max_by_key(|(at, entry)| (*at, entry.spec.attempt))
     }
 
     /// Whether the last restart of the replica has failed, and its pod has not worked since.
-    pub(super) fn follows_failed_restart(&self, target: &TargetSnapshot) -> bool {
+    pub(super) fn follows_failed_restart(&self, target: &Target) -> bool {
         let has_failed = self.last_taken(target, Step::Restart).is_some_and(|(_, of)| of.phase() == Phase::Failed);
         target.facts.never_healthy && target.facts.health.firing().next().is_some() && has_failed
     }
-}
-
-pub fn acted_at(entry: &NodeRemediation) -> Option<Server> {
-    entry.status.as_ref()?.acted_at.map(Server)
 }
 
 /// Whether the step has shown that the work is done again.
 pub fn recovers(entry: &NodeRemediation) -> bool {
     let only_answers = entry.status.as_ref().is_some_and(|of| of.reason == RemediationReason::Answering.name());
     entry.phase() == Phase::Succeeded && Step::of(&entry.spec.action).spec().recovers && !only_answers
-}
-
-/// When its status was last written.
-pub fn changed_at(entry: &NodeRemediation) -> Option<Server> {
-    Some(Server(entry.status.as_ref()?.timeline.last()?.at.0.as_millisecond()))
 }

@@ -4,10 +4,7 @@
 use mainstay_resources::{Action, Duration, Phase, PullAction, reported::RemediationReason};
 
 use super::{Right, Situation, Step, StepLimits, StepSpec, Timing, Verification, Words, plan};
-use crate::{
-    plan::Guard,
-    snapshot::{Plan, TargetSnapshot},
-};
+use crate::{facts::Plan, plan::Guard, snapshot::Target};
 
 const WITHIN: u64 = 1_800_000;
 const DRY_RUN_EVERY: u64 = 24 * 3_600_000;
@@ -39,12 +36,12 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ],
     limits: |escalation| escalation.upgrade.as_ref().map(|_| StepLimits::within(WITHIN)),
     trigger: Some(|situation| {
-        let network = situation.facts.network.clone();
+        let network = situation.network();
         let next = network.and_then(|network| network.next_upgrade(situation.now.wall));
-        let Some((upgrade, _)) = next.filter(|_| situation.facts.is_granted(Right::Upgrade)) else {
+        let Some((upgrade, _)) = next.filter(|_| situation.scope.fleet.is_granted(Right::Upgrade)) else {
             return Vec::new();
         };
-        let evidence = |target: &TargetSnapshot| {
+        let evidence = |target: &Target| {
             Some((format!("it needs another image for {upgrade}"), find_image(situation, target, &upgrade.name)?))
         };
         situation.plan_due(Step::Pull, evidence, |_, image| {
@@ -65,7 +62,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     ..plan::RESIZE
 };
 
-fn find_image<'a>(situation: &Situation<'a>, target: &TargetSnapshot, upgrade: &str) -> Option<&'a str> {
+fn find_image<'a>(situation: &Situation<'a>, target: &Target, upgrade: &str) -> Option<&'a str> {
     let (network, pod, current) = (&situation.snapshot.network, &target.pod, situation.node_image(target)?);
     let image = network.find_image(upgrade, current).filter(|_| !network.is_release_of(upgrade, current))?;
     // It stays due until the journal has it, so that the next process goes on to verify it.

@@ -4,10 +4,11 @@ use mainstay_resources::{Duration, RequestAction, reported::RemediationReason};
 
 use super::{Class, StepLimits, StepSpec, Verification};
 use crate::{
+    facts::Blocked,
     health::Finding,
     plan::{Guard, guards::start, ledger},
     signal::Signal,
-    snapshot::{Blocked, TargetSnapshot},
+    snapshot::Target,
 };
 
 pub(super) const BASE: StepSpec = StepSpec {
@@ -46,7 +47,7 @@ pub(super) const fn action(within: u64) -> RequestAction {
 }
 
 /// The findings that still breach, warnings too. None if the process could not answer a request, or must stay as it is.
-pub(super) fn find_breaches(target: &TargetSnapshot) -> impl Iterator<Item = &Finding> {
+pub(super) fn find_breaches(target: &Target) -> impl Iterator<Item = &Finding> {
     let health = &target.facts.health;
     let can_be_asked = !health.quarantined() && health.critical().all(|of| of.signal != Some(Signal::Reachable));
     health.findings.iter().filter(move |finding| can_be_asked && !finding.clearing)

@@ -12,7 +12,7 @@ use super::{
 use crate::{
     plan::Guard,
     policy::{Escalation, RolloutStep, upgrade::image::matches},
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 pub(super) const SPEC: StepSpec = StepSpec {
@@ -39,7 +39,7 @@ pub(super) const SPEC: StepSpec = StepSpec {
     trigger: Some(|situation| {
         let policy = &situation.snapshot.policy;
         let Some(step) = settings(&policy.escalation) else { return Vec::new() };
-        let evidence = |target: &TargetSnapshot| {
+        let evidence = |target: &Target| {
             let (evidence, change) = find_change(situation, target)?;
             step.rollback_to.iter().any(|safe| matches(safe, &change.to)).then_some((evidence, change))
         };
@@ -71,12 +71,12 @@ fn settings(escalation: &Escalation) -> Option<&RolloutStep> {
 
 /// Whether the pod has had all its time with the former image. Its next pod then keeps that of the template, as its siblings do.
 fn was_in_vain(entry: &mainstay_resources::NodeRemediation) -> bool {
-    let took = plan::changed_at(entry).zip(plan::acted_at(entry)).map(|(end, start)| end.since(start));
+    let took = super::changed_at(entry).zip(super::acted_at(entry)).map(|(end, start)| end.since(start));
     entry.phase() == mainstay_resources::Phase::Failed
         && took >= entry.spec.action.rollback.as_ref().map(|action| action.within.as_millis())
 }
 
-fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(String, Change)> {
+fn find_change(situation: &Situation<'_>, target: &Target) -> Option<(String, Change)> {
     if let Some(made) = situation.find_unrecorded_change(target, Step::Rollback) {
         return Some(("it has its former image".into(), made));
     }
@@ -103,7 +103,7 @@ fn find_change(situation: &Situation<'_>, target: &TargetSnapshot) -> Option<(St
     {
         return Some((found.evidence, back_to(former)));
     }
-    let failure = target.upgrade.bad_release.as_ref()?;
+    let failure = target.facts.bad_release.as_ref()?;
     let rollout = situation.last_taken(target, Step::Rollout)?.1.spec.action.rollout.as_ref()?;
     (rollout.revision == revision && rollout.to == current && rollout.from != current)
         .then(|| (failure.clone(), back_to(&rollout.from)))

@@ -6,13 +6,16 @@ use mainstay_resources::{Action, Duration, NodeRemediation, SeatStep, SlotRecord
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Step, TriggerFacts};
+use super::Step;
 use crate::{
     cause::Diagnosis,
+    facts::{CronJobFacts, GroupFacts, Live, Plan},
+    fleet::{Member, Scope},
+    incident::{Case, diagnose},
     plan::{Check, Facts, Guard},
     policy::{Escalation, Policy},
     signal::Now,
-    snapshot::{CronJobFacts, GroupFacts, Live, Plan, PolicySnapshot, RepairFacts, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 
 // The flags are independent of each other.
@@ -136,7 +139,7 @@ pub struct Situation<'a> {
     /// The remediations of the policy's namespace.
     pub journal: &'a [Arc<NodeRemediation>],
     pub now: Now,
-    pub(crate) facts: &'a TriggerFacts<'a>,
+    pub(crate) scope: Scope<'a>,
 }
 
 /// A target for which a step is due.
@@ -201,23 +204,34 @@ pub(super) fn write_step(remediation: &mut Value, name: &str, settings: Option<&
     }
 }
 
-impl Situation<'_> {
-    pub(super) fn diagnose(&self, target: &TargetSnapshot) -> Option<Diagnosis> {
-        self.facts.of(&target.pod)?.diagnosis.clone()
+impl<'a> Situation<'a> {
+    pub(super) fn member<'t>(&self, target: &'t Target) -> Member<'t>
+    where
+        'a: 't,
+    {
+        self.scope.member(target)
     }
 
-    pub(super) fn repair_facts(&self, target: &TargetSnapshot) -> RepairFacts {
-        self.facts.of(&target.pod).map_or_default(|of| of.repair.clone())
+    /// `None` while it is healthy. A lost machine and overload show as `Hung` here: only the watch over outages reads machines
+    /// and compares pods.
+    pub(super) fn diagnose(&self, target: &Target) -> Option<Diagnosis> {
+        let chain = self.scope.chain().filter(|_| !target.is_healthy())?;
+        let case = Case::alone(self.scope.policy, target, self.now);
+        let (has_signed, any_answered) = (self.member(target).has_signed(), self.scope.any_answered());
+        Some(diagnose(&Case {
+            chain_halted: chain.stalled_since(self.now.mono).is_some(),
+            has_signed,
+            any_answered,
+            ..case
+        }))
     }
 
-    pub(super) fn find_signing_doubt(&self, target: &TargetSnapshot) -> Option<String> {
-        self.facts
-            .of(&target.pod)
-            .map_or_else(|| Some("it is unknown whether it signs".into()), |of| of.signing_doubt.clone())
+    pub(super) fn network(&self) -> Option<crate::facts::NetworkSnapshot> {
+        self.scope.fleet.network_of(self.scope.policy, self.now.mono)
     }
 
     /// The targets for which `evidence` finds any.
-    pub(super) fn find_due(&self, evidence: impl Fn(&TargetSnapshot) -> Option<String>) -> Vec<Due> {
+    pub(super) fn find_due(&self, evidence: impl Fn(&Target) -> Option<String>) -> Vec<Due> {
         let targets = self.snapshot.targets.iter().enumerate();
         targets.filter_map(|(target, of)| Some(Due { target, evidence: evidence(of)?, plan: None })).collect()
     }

@@ -8,6 +8,7 @@ use mainstay_resources::{Action, Duration, NodeRemediation, Phase, StandbyAction
 
 use super::{Due, Situation, Step, StepLimits, StepSpec, Timing, Words, write_step};
 use crate::{
+    facts::{Blocked, PodFacts},
     health::PAUSE,
     health::{Finding, HealthState},
     plan::{
@@ -17,7 +18,7 @@ use crate::{
     pod::{PodView, belongs_to, find_direction},
     policy::Policy,
     signal::{Server, Signal},
-    snapshot::{Blocked, PodFacts, TargetSnapshot},
+    snapshot::Target,
 };
 
 const MINUTE: u64 = 60_000;
@@ -150,9 +151,12 @@ fn find_lost_machine(situation: &Situation<'_>) -> Vec<Due> {
                 && !finding.intermittent
                 && situation.now.mono.since(finding.breach_since) >= PAUSE
         };
-        let is_silent = !target.accepts_connections && target.facts.health.findings.iter().any(is_silence);
+        let is_silent =
+            !target.answers.accepts_connections() && target.facts.health.findings.iter().any(is_silence);
         let is_due = is_silent && !target.pod.terminating && !situation.snapshot.policy.written.silence_wait;
-        is_due.then(|| format!("its Kubernetes node {} is not ready, and the pod does not answer", target.node))
+        is_due.then(|| {
+            format!("its Kubernetes node {} is not ready, and the pod does not answer", target.pod.machine())
+        })
     })
 }
 
@@ -183,7 +187,7 @@ pub(crate) fn find_reset(situation: &Situation<'_>) -> Option<String> {
         return Some(format!("{primary} and {secondary} both run: scale one to zero, and {LEAVE_REPLICAS_OUT}"));
     }
     let (at, entry, StandbyAction { from, to, .. }) = failovers(situation).max_by_key(|(at, ..)| *at)?;
-    let is_back = |target: &TargetSnapshot| {
+    let is_back = |target: &Target| {
         let is_accepted = target.facts.health_before >= ACCEPTED_AFTER;
         target.pod.created.is_some_and(|created| created.plus(TOLERANCE) > at) && !is_accepted
     };

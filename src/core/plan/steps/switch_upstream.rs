@@ -8,17 +8,17 @@ use serde_json::json;
 
 use super::{Class, Due, Situation, Step, StepLimits, StepSpec, Timing, Verification, Words};
 use crate::{
+    facts::Blocked,
+    fleet::WAITS_FOR_PREFERRED,
     health::HealthState,
     plan::{ENDPOINTS, Facts, Guard, current_record, guards::rotation, ledger},
-    policy::{FAILED_FOR, UpstreamStep, words::duration},
+    policy::{UpstreamStep, words::duration},
     replica::roles::optimism,
-    snapshot::{Blocked, TargetSnapshot},
+    snapshot::Target,
 };
 
 /// The presets' interval between two polls (milliseconds).
 const POLL: u64 = 5_000;
-/// For how long (milliseconds) the first choice waits for a more wanted pod that is new, or has just become healthy.
-pub const WAITS_FOR_PREFERRED: u64 = 3 * FAILED_FOR;
 
 pub(super) const SPEC: StepSpec = StepSpec {
     name: "switchUpstream",
@@ -81,29 +81,28 @@ fn was_recorded(facts: &Facts<'_>) -> Option<Blocked> {
 fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     let (targets, now) = (&situation.snapshot.targets, situation.now);
     let step = situation.snapshot.policy.escalation.switch_upstream.as_ref()?;
-    let rank = |target: &TargetSnapshot| {
+    let rank = |target: &Target| {
         let has_all =
             |labels: &BTreeMap<_, _>| labels.iter().all(|(key, value)| target.pod.labels.get(key) == Some(value));
         step.prefer.iter().position(has_all).unwrap_or(step.prefer.len())
     };
     let all = || targets.iter().enumerate();
     // Among equals, one that clients may already be connected to, and then the one with the longest health.
-    let best = |is_wanted: &dyn Fn(&TargetSnapshot) -> bool| {
+    let best = |is_wanted: &dyn Fn(&Target) -> bool| {
         let candidates = all().filter(|(_, target)| can_serve(target) && is_wanted(target));
         candidates.min_by_key(|(_, of)| {
             // A stall shows in health only at the second missing block.
-            let may_stand = of.overtaken_at.is_some_and(|at| now.mono.since(at) > 2 * POLL);
+            let may_stand = of.values.heads.overtaken_at().is_some_and(|at| now.mono.since(at) > 2 * POLL);
             (may_stand, rank(of), of.pod.serving_since.is_none(), !of.pod.is_serving(), of.facts.healthy_since)
         })
     };
-    let due = |(target, _): (usize, &TargetSnapshot), evidence: String| Due { target, evidence, plan: None };
+    let due = |(target, _): (usize, &Target), evidence: String| Due { target, evidence, plan: None };
     let chosen = all().filter(|(_, target)| target.pod.is_serving() && target.pod.serving_since.is_some());
     let Some((index, upstream)) = chosen.max_by_key(|(_, target)| target.pod.serving_since) else {
         // The choice lasts for `stay`, so a new policy waits for a more wanted pod: it may be seen a poll after the others, or
         // miss one.
-        let is_new = |of: &TargetSnapshot| {
-            now.mono.since(of.facts.first_seen.max(of.facts.healthy_since)) < WAITS_FOR_PREFERRED
-        };
+        let is_new =
+            |of: &Target| now.mono.since(of.facts.first_seen.max(of.facts.healthy_since)) < WAITS_FOR_PREFERRED;
         let first = best(&|_| true).filter(|(_, first)| {
             first.facts.health_before >= WAITS_FOR_PREFERRED
                 || !targets.iter().any(|of| is_new(of) && rank(of) < rank(first))
@@ -113,17 +112,19 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     if let Some(why) = find_failure(upstream) {
         // After an outage of all, or of Mainstay's own network, one is seen to work a poll before the others.
         let failed_at = upstream.facts.health.grounds().map(|finding| finding.observed_at).max();
-        let was_better = |other: &TargetSnapshot| {
+        let was_better = |other: &Target| {
             !upstream.pod.ready || failed_at.is_none_or(|at| other.facts.healthy_since.plus(POLL) <= at)
         };
         return Some(due(best(&was_better)?, format!("the upstream {} fails: {why}", upstream.facts.pod)));
     }
-    if let Some((why, other)) = upstream.switch_reason.as_ref().zip(best(&|other| !other.pod.is_serving())) {
+    if let Some((why, other)) = crate::fleet::Partners::of(situation.scope)
+        .find_reason_to_switch(situation.member(upstream))
+        .zip(best(&|other| !other.pod.is_serving()))
+    {
         return Some(due(other, format!("the upstream {} looks well, but {why}", upstream.facts.pod)));
     }
     let has_stayed = upstream.pod.serving_since.is_some_and(|since| now.server.since(since) >= step.stay);
-    let is_better =
-        |target: &TargetSnapshot| rank(target) < rank(upstream) && target.facts.health_before >= step.stay;
+    let is_better = |target: &Target| rank(target) < rank(upstream) && target.facts.health_before >= step.stay;
     if let Some(better) = best(&is_better).filter(|_| has_stayed) {
         return Some(due(
             better,
@@ -136,7 +137,7 @@ fn choose_upstream(situation: &Situation<'_>) -> Option<Due> {
     Some(due((index, upstream), format!("{} serves beside the upstream", other.facts.pod)))
 }
 
-fn can_serve(target: &TargetSnapshot) -> bool {
+fn can_serve(target: &Target) -> bool {
     let facts = &target.facts;
     facts.health.kind == HealthState::Healthy
         && !facts.never_healthy
@@ -146,13 +147,15 @@ fn can_serve(target: &TargetSnapshot) -> bool {
 }
 
 /// Unknown health is none: the upstream stays.
-fn find_failure(target: &TargetSnapshot) -> Option<&str> {
+fn find_failure(target: &Target) -> Option<&str> {
     if target.pod.terminating {
         Some("its pod is being deleted")
     } else if !target.pod.ready {
         Some("its pod is not ready")
     } else {
         let finding = target.facts.health.grounds().find(|finding| !finding.clearing);
-        finding.map(|finding| finding.evidence.as_str()).or(target.is_optimistic.then_some(optimism::EVIDENCE))
+        finding
+            .map(|finding| finding.evidence.as_str())
+            .or(target.optimism.is_lasting().then_some(optimism::EVIDENCE))
     }
 }

@@ -1,9 +1,9 @@
 //! Which step is next, how long cooldowns last, and when an incident ends.
 
 use crate::{
+    facts::Stop,
     plan::{Decision, Guard, Step, testing::*},
     signal::Mono,
-    snapshot::Stop,
 };
 
 #[test]

@@ -4,6 +4,12 @@ use mainstay_resources::{SeatStep, policy::Severity};
 
 use super::{and, ask, step_of};
 use crate::{
+    facts::{
+        GroupFacts::{
+            self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
+        },
+        NodeFacts, WorkloadFacts,
+    },
     plan::{
         Decision, Guard, Step,
         ledger::{self, Ask, Claim},
@@ -11,12 +17,6 @@ use crate::{
         testing::*,
     },
     signal::{Server, Signal},
-    snapshot::{
-        GroupFacts::{
-            self, Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready, Shut, Unreadable,
-        },
-        NodeFacts, WorkloadFacts,
-    },
 };
 
 fn ready() -> GroupFacts {

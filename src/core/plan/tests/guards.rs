@@ -6,11 +6,11 @@ use mainstay_resources::{
 };
 
 use crate::{
+    facts::{NodeFacts, PodFacts, Stop, WorkloadFacts},
     health::HealthState,
     plan::{Decision, Guard, Step, all, testing::*},
     policy::required_healthy,
     signal::Mono,
-    snapshot::{NodeFacts, PodFacts, Stop, WorkloadFacts},
 };
 
 #[test]

@@ -4,13 +4,13 @@ use mainstay_resources::{SeatStep, policy::Severity};
 
 use super::{and, ask, step_of};
 use crate::{
+    facts::CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
     plan::{
         Guard, Step,
         ledger::{self, Ask, Claim},
         testing::*,
     },
     signal::{Server, Signal},
-    snapshot::CronJobFacts::{self, Absent, Busy, Forbidden, RunsByItself},
 };
 
 #[test]
@@ -106,7 +106,7 @@ fn a_job_may_stop_its_pod_and_so_needs_the_quorum_to_hold_without_it() {
     for (others, guards) in [(1, &[Guard::Quorum][..]), (2, &[])] {
         let member = facts()
             .job()
-            .with(|given| given.target.quorum = Some(crate::snapshot::QuorumFacts { threshold: Some(2), others }));
+            .with(|given| given.target.quorum = Some(crate::facts::QuorumFacts { threshold: Some(2), others }));
         assert_eq!(member.holding(Step::Job), guards);
     }
 }

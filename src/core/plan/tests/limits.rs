@@ -3,6 +3,7 @@
 use mainstay_resources::policy::Role;
 
 use crate::{
+    facts::JoinedFacts,
     plan::{
         Decision, Guard, Hours, Step,
         ledger::{self, Ask, budget::stands_for},
@@ -10,7 +11,6 @@ use crate::{
     },
     policy::{BudgetLimit, StormLimit},
     signal::{Mono, Server},
-    snapshot::JoinedFacts,
 };
 
 /// An action on another slot.

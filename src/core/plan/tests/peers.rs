@@ -1,6 +1,7 @@
 //! Before a step on a target that does not answer, another replica must confirm that.
 
 use crate::{
+    facts::{PeerReport, PeerView},
     plan::{
         Decision, Guard, Step, guards_of,
         record::{Record, Replay},
@@ -8,7 +9,6 @@ use crate::{
     },
     pod::{Place, Rotation, ServiceFacts, Services},
     signal::{PeerObservation, Signal},
-    snapshot::{PeerReport, PeerView},
 };
 
 const REACHES: Result<PeerObservation, &str> = Ok(PeerObservation::Reaches { age: 500 });

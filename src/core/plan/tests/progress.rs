@@ -1,8 +1,8 @@
 //! A first sync takes days, and its head stays at genesis until the end.
 
 use crate::{
+    facts::SyncFacts,
     plan::{Guard, testing::*},
-    snapshot::SyncFacts,
 };
 
 /// The head has been at genesis for two days; `moved` is the time since the last progress of the sync.
@@ -43,6 +43,6 @@ fn a_first_sync_that_reports_no_progress_needs_an_operator() {
 
 #[test]
 fn heavy_block_delays_the_restart() {
-    let heavy = facts().with(|given| given.target.pace = Some(crate::snapshot::Pace::HeavyBlock));
+    let heavy = facts().with(|given| given.target.pace = Some(crate::facts::Pace::HeavyBlock));
     heavy.is_held_by(Guard::HeavyBlock);
 }

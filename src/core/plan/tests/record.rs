@@ -60,7 +60,7 @@ fn a_replay_names_what_differs() {
     assert!(differs(|record| record.policy.escalation.restart = None).contains("would be page"));
     assert!(differs(|record| record.target.health.findings.clear()).contains("no step"));
     let then = |record: &mut Record| {
-        record.guards[0].held = crate::snapshot::Blocked { why: "x".into(), until: None }.into();
+        record.guards[0].held = crate::facts::Blocked { why: "x".into(), until: None }.into();
     };
     assert!(differs(then).contains("guard EmergencyStop has changed"));
 }
@@ -97,7 +97,7 @@ fn a_warning_that_blocks_a_restart_is_not_cut() {
 fn a_record_that_is_too_long_stays_empty() {
     let crowded = facts().with(|given| {
         given.joined = vec![
-            crate::snapshot::JoinedFacts {
+            crate::facts::JoinedFacts {
                 network: "x".repeat(200),
                 known: true,
                 moves: true,

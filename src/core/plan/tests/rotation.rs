@@ -294,7 +294,7 @@ fn only_re_routings_that_were_done_count() {
 #[test]
 fn disagreeing_endpoints_name_their_service() {
     let rotation = serving().as_facts().live.pod.clone();
-    let crate::snapshot::PodFacts::Present(pod) = rotation else { panic!("a pod") };
+    let crate::facts::PodFacts::Present(pod) = rotation else { panic!("a pod") };
     assert_eq!(pod.rotation.disagrees(Step::Reroute).map(|service| service.name.as_str()), Some("rpc"));
     assert_eq!(pod.rotation.disagrees(Step::Rejoin), None);
 }

@@ -1,9 +1,9 @@
 //! Pods that have not finished their start.
 
 use crate::{
+    facts::Start,
     plan::{Guard, Step, testing::*},
     signal::Signal,
-    snapshot::Start,
 };
 
 fn silent(start: Start) -> Given {

@@ -1,6 +1,12 @@
-//! A block that a node has stored and cannot execute, as at an upgrade.
+//! What a node shows of an upgrade: its last block, one that it has stored and cannot execute, and the forks that it knows.
 
-use crate::signal::{Mono, Poll, Signal};
+use mainstay_resources::Family;
+
+use crate::{
+    policy::Policy,
+    replica::Replica,
+    signal::{LastKnown, Mono, Poll, Signal, Wall},
+};
 
 /// A block that is stored and not executed for this long (milliseconds) has failed. The application does not answer while it
 /// executes one, and writes the file before it fails (tried with Cosmos SDK 0.54.0 and `CometBFT` 0.39.0).
@@ -32,5 +38,20 @@ impl UnexecutedBlock {
 
     pub fn is_halt(&self) -> bool {
         self.lasted() >= HALTED_FOR
+    }
+}
+
+impl Replica {
+    /// The last height that it has reported.
+    pub fn last_block(&self) -> Option<(u64, LastKnown)> {
+        let known = self.values.last_known(Signal::Head).max_by_key(|known| known.until)?;
+        Some((u64::try_from(known.micros / 1_000_000).ok()?, known))
+    }
+
+    /// The last fork that its client has had ahead; time 0 for none, and `None` if it does not report forks.
+    pub fn last_fork(&self, policy: &Policy) -> Option<Wall> {
+        let is_ethereum = matches!(policy.family, Family::EthereumExecution | Family::EthereumConsensus);
+        let (seconds, _) = self.values.peak(Signal::ScheduledFork).filter(|_| is_ethereum)?;
+        Some(Wall(i64::try_from(seconds.saturating_mul(1000)).unwrap_or(i64::MAX)))
     }
 }

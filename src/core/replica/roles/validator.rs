@@ -24,6 +24,8 @@ pub struct Signing {
     pub is_seen_on_chain: bool,
     /// What the newest commit or vote shows it to have missed alone.
     pub miss: Option<Loss>,
+    /// The blocks that its key has missed alone since its last signature.
+    pub missed_blocks: u64,
     /// What is wrong with its signatures, and is no reason for a restart.
     pub doubt: Option<MissingWork>,
     /// Whether it replaces a client that had stopped attesting, and has not attested either.

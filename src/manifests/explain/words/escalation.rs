@@ -1,10 +1,10 @@
 //! Explains the escalation of a policy.
 
 use mainstay_core::{
+    facts::{time_of_relapse, time_to_have_helped},
     plan::Step,
     plan::ledger::PAUSES_OF_DEAD_PROCESS,
     policy::{Escalation, FailoverStep, JobStep, Policy, RerouteStep},
-    snapshot::{time_of_relapse, time_to_have_helped},
 };
 use mainstay_resources::{
     NodeHealthPolicy, RestartMethod,
@@ -95,7 +95,10 @@ impl Page {
                 true,
             );
         } else if policy.is_kill_safe() {
-            let text = format!("  a pod that hangs gets {} s to end", mainstay_core::fleet::SHORT_GRACE);
+            let text = format!(
+                "  a pod that hangs gets {} s to end",
+                mainstay_core::plan::steps::restart::grace::SHORT_GRACE
+            );
             self.from(&text, false, "if the source of its client shows that a kill loses nothing");
         }
         if let Some(grace) = policy.find_needed_grace() {

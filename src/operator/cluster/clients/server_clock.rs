@@ -97,10 +97,10 @@ mod tests {
     use super::*;
     use crate::cluster::ages::Ages;
     use mainstay_core::{
+        facts::PodFacts,
         plan::{Approval, Step},
         remediation::{Effect, End, Event, Executor, Observation, Order, State},
         signal::Wall,
-        snapshot::PodFacts,
     };
     use mainstay_resources::Phase;
 

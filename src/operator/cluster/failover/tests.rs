@@ -1,4 +1,4 @@
-use mainstay_core::snapshot::GroupFacts::{
+use mainstay_core::facts::GroupFacts::{
     Absent, Forbidden, Foreign, Moving, NoRecord, NoStandby, NotHolder, Ready,
 };
 use mainstay_resources::{Duration, SigningIdentityStatus};

@@ -94,10 +94,10 @@ fn find_node(ctx: &Context, network: &str, now: Mono) -> Option<(u64, String)> {
     policies.sort_by_key(|policy| policy.reads_commits());
     policies.iter().find_map(|policy| {
         let ((port, path), key) = (policy.find_rpc()?, Key::of(policy));
-        let mut healthy = fleet.watched(&key, now).filter(|of| of.health().kind == HealthState::Healthy);
+        let mut healthy = fleet.watched(&key, now).filter(|of| of.health.kind == HealthState::Healthy);
         healthy.find_map(|target| {
             let height = u64::try_from(target.micros(Signal::Head)? / 1_000_000).ok()?;
-            Some((height, ctx.pod_url(target.pod, port).ok().filter(|_| !target.pod.host_network)? + path))
+            Some((height, ctx.pod_url(&target.pod, port).ok().filter(|_| !target.pod.host_network)? + path))
         })
     })
 }

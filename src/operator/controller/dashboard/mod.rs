@@ -21,8 +21,8 @@ use mainstay_analysis::{
     signal_history::{FINE, SignalHistory},
 };
 use mainstay_core::{
+    facts::Stop,
     signal::{Mono, Now, Signal, Wall},
-    snapshot::Stop,
 };
 use mainstay_net::ServeError;
 use parking_lot::Mutex;
@@ -239,10 +239,10 @@ impl dashboard::Source for Source {
             found.extend(
                 fleet
                     .watched(&key, now)
-                    .filter(|of| has_name(&of.pod.name) && filter.wants(of.health().kind.name())),
+                    .filter(|of| has_name(&of.pod.name) && filter.wants(of.health.kind.name())),
             );
         }
-        found.sort_by_key(|target| (ShownHealth::of(target.health().kind.name()), &target.pod.name));
+        found.sort_by_key(|target| (ShownHealth::of(target.health.kind.name()), &target.pod.name));
         let targets = found.iter().take(most).map(policy::describe_row).collect();
         Box::pin(std::future::ready(FoundTargets { targets, count: found.len(), note: None }))
     }
@@ -269,8 +269,9 @@ impl dashboard::Source for Source {
         let found = {
             let (history, fleet) = (self.signals.lock(), self.ctx.fleet());
             fleet.watched(&key, now.mono).find(|target| target.pod.name == pod).map(|target| {
-                let others = fleet.watched(&key, now.mono).map(|other| other.slot());
-                let siblings: Vec<_> = others.filter(|replica| *replica != target.slot()).take(SIBLINGS).collect();
+                let others = fleet.watched(&key, now.mono).map(|other| other.name.clone());
+                let siblings: Vec<_> =
+                    others.filter(|replica| *replica != target.name.as_str()).take(SIBLINGS).collect();
                 let signer =
                     target.signing_address().map(|address| (target.network.name.clone(), address.to_owned()));
                 (target::describe(&target, &siblings, &history, now), signer)

@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use mainstay_core::{
-    fleet::{Fleet, Watched},
+    fleet::Fleet,
     health::HealthState,
     plan::{Readiness, steps::Right},
     pod::Place,
@@ -12,6 +12,7 @@ use mainstay_core::{
         upgrade::{Activation, Scheduled},
     },
     signal::{Now, Reading, Signal, Value},
+    views::Watched,
 };
 use mainstay_resources::policy::Matching;
 
@@ -35,8 +36,8 @@ pub(super) fn describe(
     let fleet = ctx.fleet();
     let outlook_of = |target: &Watched<'_>| {
         let (upgrade, _, readiness) = upgrade.as_ref()?;
-        let (is_at_risk, problem) = readiness.find_problem(target.pod)?;
-        let image = target.policy.node_container(target.pod)?.image.clone();
+        let (is_at_risk, problem) = readiness.find_problem(&target.pod)?;
+        let image = target.policy().node_container(&target.pod)?.image.clone();
         let has_release = target.network.is_release_of(&upgrade.name, &image);
         Some(UpgradeOutlook { image, has_release, is_at_risk, problem: problem.map(str::to_owned) })
     };
@@ -54,7 +55,7 @@ pub(super) fn describe(
         let has_problem = outlook.as_ref().is_some_and(|of| of.problem.is_some());
         // Pods keep their place while all are shown.
         let urgency =
-            (count > MOST_ROWS).then(|| (ShownHealth::of(target.health().kind.name()), Reverse(has_problem)));
+            (count > MOST_ROWS).then(|| (ShownHealth::of(target.health.kind.name()), Reverse(has_problem)));
         (urgency, target.pod.name.len(), &target.pod.name)
     });
     let rows = targets.into_iter().take(MOST_ROWS).map(|(upgrade, target)| {
@@ -74,9 +75,9 @@ pub(super) fn describe_row(target: &Watched<'_>) -> TargetRow {
     let lag = target.micros(Signal::HeadLag).map(|lag| Signal::Peers.format(&Value::Micros(lag.max(0))));
     TargetRow {
         namespace: target.pod.namespace.clone(),
-        policy: target.policy.id.name.clone(),
+        policy: target.policy().id.name.clone(),
         pod: target.pod.name.clone(),
-        health: target.health().kind.name().to_owned(),
+        health: target.health.kind.name().to_owned(),
         behind: lag,
         peers: known(Signal::Peers),
         disk: known(Signal::DiskUsedRatio),
@@ -100,21 +101,20 @@ fn assess_upgrade(ctx: &Context, key: &Key, stop: Option<&str>, now: Now) -> Opt
 }
 
 fn list_partners(fleet: &Fleet, target: &Watched<'_>, now: Now) -> Vec<Partners> {
-    let of_need = target.policy.needs.iter().map(|need| {
+    let of_need = target.policy().needs.iter().map(|need| {
         let key = Key::new(&target.pod.namespace, &need.policy);
-        let all = fleet.watched(&key, now.mono).map(|other| (target.pod.uses(other.pod, need.matching), other));
+        let all = fleet.watched(&key, now.mono).map(|other| (target.pod.uses(&other.pod, need.matching), other));
         // Those that could serve instead are shown too.
         let mut pods: Vec<_> =
             all.filter(|(is_in_use, _)| *is_in_use || need.matching == Matching::Serving).collect();
         let count = pods.len();
         pods.sort_by_key(|(is_in_use, other)| {
-            let urgency =
-                (count > MOST_PARTNERS).then(|| (!is_in_use, other.health().kind == HealthState::Healthy));
+            let urgency = (count > MOST_PARTNERS).then(|| (!is_in_use, other.health.kind == HealthState::Healthy));
             (urgency, &other.pod.name)
         });
         let pods = pods.iter().take(MOST_PARTNERS).map(|(is_in_use, other)| Partner {
             pod: other.pod.name.clone(),
-            health: other.health().kind.name().to_owned(),
+            health: other.health.kind.name().to_owned(),
             is_in_use: *is_in_use,
         });
         Partners { policy: need.policy.clone(), matching: need.matching, pods: pods.collect(), count }

@@ -5,9 +5,9 @@ use mainstay_analysis::{
     signal_history::{SignalHistory, Window},
 };
 use mainstay_core::{
-    fleet::Watched,
     policy::{Condition, Key, Rule, words},
     signal::{Now, Reading, SIGNALS, Signal, Unknown, Value},
+    views::Watched,
 };
 use mainstay_resources::policy::Severity;
 
@@ -16,8 +16,8 @@ use crate::dashboard::{Details, Period, SignalValue, Threshold};
 
 /// `siblings`: other replicas of its policy.
 pub(super) fn describe(target: &Watched<'_>, siblings: &[String], history: &SignalHistory, now: Now) -> Details {
-    let (rules, key, replica) = (&target.policy.rules, Key::of(target.policy), target.slot());
-    let window = Window::covering(now.mono.since(target.observed_since), now.mono);
+    let (rules, key, replica) = (&target.policy().rules, Key::of(target.policy()), target.name.as_str());
+    let window = Window::covering(now.mono.since(target.observed_since()), now.mono);
     let mut signals = SIGNALS.to_vec();
     for rule in rules {
         signals.extend(Some(rule.signal).filter(|signal| !signals.contains(signal)));
@@ -38,7 +38,7 @@ pub(super) fn describe(target: &Watched<'_>, siblings: &[String], history: &Sign
             name: signal.name().to_owned(),
             value,
             rules: rules().map(words::sentence).collect(),
-            is_breached: target.health().findings.iter().any(|of| of.signal == Some(signal) && !of.clearing),
+            is_breached: target.health.findings.iter().any(|of| of.signal == Some(signal) && !of.clearing),
             thresholds: rules().filter_map(find_threshold).collect(),
             siblings: siblings.iter().filter(|_| own.is_some()).filter_map(|sibling| read(sibling)).collect(),
             history: own.unwrap_or_default(),
@@ -46,11 +46,16 @@ pub(super) fn describe(target: &Watched<'_>, siblings: &[String], history: &Sign
     };
     let length = window.step * window.points as u64;
     Details {
-        health: target.health().kind.name().to_owned(),
+        health: target.health.kind.name().to_owned(),
         signals: signals.into_iter().filter_map(describe_signal).collect(),
         period: Some(Period::ending_at(time_of(now, window.until), length)),
-        observed_since: Some(time_of(now, target.observed_since)),
-        changes: target.changes().map(|(since, health)| (time_of(now, since), health.name().to_owned())).collect(),
+        observed_since: Some(time_of(now, target.observed_since())),
+        changes: target
+            .past
+            .changes
+            .iter()
+            .map(|&(since, health)| (time_of(now, since), health.name().to_owned()))
+            .collect(),
         ..Details::default()
     }
 }

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::Ordering;
 
-use mainstay_core::{pod::PodView, snapshot::Stop};
+use mainstay_core::{facts::Stop, pod::PodView};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     Activation, HandOver, Height, HolderPod, Observed, Phase, Proof, RecentCommits, Record, SEAL_WITHIN, Share,

@@ -1,7 +1,7 @@
 //! Decides whether commits may renew the heights of a group's signers, and keeps the record's validators recent.
 
 use futures::{StreamExt, future::join_all, stream};
-use mainstay_core::{fleet::count_chance_misses, signal::Mono};
+use mainstay_core::{keys::count_chance_misses, signal::Mono};
 use mainstay_resources::FailoverGroup;
 use mainstay_signer::light_client::{Agreed, LightClient};
 use mainstay_signing::{

@@ -9,9 +9,9 @@ use std::{
 use futures::future::try_join_all;
 use kube::{Client, ResourceExt};
 use mainstay_core::{
+    facts::Stop,
     pod::PodView,
     signal::{Mono, Server},
-    snapshot::Stop,
 };
 use mainstay_net::Transport;
 use mainstay_resources::{FailoverGroup, SigningOrder};

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use futures::future::join_all;
 use mainstay_core::{
+    facts::{Live, Stop},
     plan::{DecisionContext, LARGEST_BATCH, Step},
     pod::PodView,
     signal::Server,
-    snapshot::{Live, PolicySnapshot, Stop},
+    snapshot::PolicySnapshot,
 };
 
 use super::RunningRemediation;

@@ -3,6 +3,7 @@
 use futures::future::{join, join3};
 use kube::api::ObjectMeta;
 use mainstay_core::{
+    facts::{Live, PeerView, PodFacts},
     plan::{
         self, Approval, Asked, DecisionContext, Facts, Guard, GuardResult, Hours, Step, all, ledger, ownership,
     },
@@ -12,7 +13,7 @@ use mainstay_core::{
         entry::{late, unlawful},
     },
     signal::Server,
-    snapshot::{Live, PeerView, PodFacts, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{NodeHealthPolicy, NodeRemediation, Phase};
 
@@ -127,12 +128,12 @@ impl RunningRemediation<'_> {
     }
 
     /// The current target. A manual request under a policy that does not act is still blocked by another that does.
-    fn target(&self, snapshot: &PolicySnapshot) -> Option<TargetSnapshot> {
+    fn target(&self, snapshot: &PolicySnapshot) -> Option<Target> {
         let spec = &self.object.spec;
         let mut target = snapshot.targets.iter().find(|target| target.facts.uid == spec.target.uid)?.clone();
         target.facts.by_hand = spec.by_hand();
         if spec.by_hand() && !snapshot.policy.mode.acts() {
-            target.facts.rivals.clone_from(&target.claimed_by);
+            target.facts.rivals.clone_from(&target.replica.membership.claimed_by);
         }
         Some(target)
     }

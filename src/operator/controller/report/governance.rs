@@ -2,11 +2,11 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
+    facts::NetworkSnapshot,
     governance::{ChainGovernance, Proposal, Slashing},
     health::span,
     policy::{Key, Trigger},
     signal::Now,
-    snapshot::NetworkSnapshot,
 };
 use mainstay_resources::policy::{Role, Severity};
 use mainstay_resources::reported::{ConditionReason, ConditionType};

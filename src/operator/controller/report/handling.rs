@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use mainstay_core::{
+    facts::{Pace, SyncFacts},
     health::HealthState,
     incident::{self, Handling, LONGEST_PATIENCE, Outages},
     plan::{
@@ -11,7 +12,7 @@ use mainstay_core::{
     },
     policy::Policy,
     signal::{Now, Server},
-    snapshot::{Pace, PolicySnapshot, SyncFacts, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{NodeRemediation, Phase, policy::Mode, reported::Cause};
 
@@ -87,7 +88,8 @@ pub(super) fn list_handling<'a>(
             // A validator that has caught up and still misses blocks will not recover by more waiting.
             let new_pod =
                 snapshot.targets.iter().find(|of| of.facts.slot == replica && of.pod.has_started_since(entry));
-            let cannot_start = snapshot.targets.iter().any(|TargetSnapshot { facts, pod, .. }| {
+            let cannot_start = snapshot.targets.iter().any(|target| {
+                let (facts, pod) = (&target.facts, &target.pod);
                 let is_new = pod.has_started_since(entry) || pod.uid != entry.spec.target.uid;
                 facts.slot == replica
                     && is_new
@@ -100,7 +102,9 @@ pub(super) fn list_handling<'a>(
                     incident::patience(snapshot.policy.role)
                 }
                 // It has missed two epochs already, and a client with several keys attests well within this time.
-                Some(target) if target.owes_attestation => 2 * incident::patience(snapshot.policy.role),
+                Some(target) if target.role.signing.owes_attestation => {
+                    2 * incident::patience(snapshot.policy.role)
+                }
                 _ => patience,
             };
             let patience =
@@ -119,15 +123,9 @@ pub(super) fn list_handling<'a>(
 }
 
 /// Whether only the restart of a sibling or a partner keeps it waiting, and has not for long. Its own may follow.
-fn awaits_trial(
-    ctx: &Context,
-    snapshot: &PolicySnapshot,
-    target: &TargetSnapshot,
-    refusal: &Refusal,
-    now: Now,
-) -> bool {
+fn awaits_trial(ctx: &Context, snapshot: &PolicySnapshot, target: &Target, refusal: &Refusal, now: Now) -> bool {
     let (policy, facts) = (&snapshot.policy, &target.facts);
-    let lost = target.last_worked_at.map(|at| now.mono.since(at));
+    let lost = target.find_end_of_work().map(|at| now.mono.since(at));
     let has_time = lost.is_some_and(|lost| lost < incident::patience(policy.role) + TRIAL_ENDS_WITHIN);
     let restarts = |name: &String| {
         ctx.stores.remediations.list().iter().any(|entry| {
@@ -156,7 +154,7 @@ fn awaits_trial(
 }
 
 /// Whether its own restart has failed, and that of a pod which it needs has just begun.
-fn tries_partner(ctx: &Context, policy: &Policy, target: &TargetSnapshot, now: Now) -> bool {
+fn tries_partner(ctx: &Context, policy: &Policy, target: &Target, now: Now) -> bool {
     let is_trial = |entry: &Arc<NodeRemediation>| {
         let created = entry.metadata.creation_timestamp.as_ref().map(Server::of);
         entry.spec.action.restart.is_some()

@@ -30,16 +30,17 @@ pub(super) async fn condition(
     let dependent_service = obstacles::read_dependent_service(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
     let has_worked = ctx.known.outages.lock().get(&key).is_some_and(|(_, outages)| outages.has_worked());
-    let (has_answered, nodes, needs) = {
-        let fleet = ctx.fleet();
-        (fleet.any_answered(&key), fleet.count_nodes(policy), fleet.explain_needs(policy))
-    };
+    let (has_answered, nodes, observers) = ctx
+        .fleet()
+        .scope(&key, now)
+        .map_or_default(|scope| (scope.any_answered(), scope.count_nodes(), scope.count_observers()));
+    let needs = ctx.fleet().explain_needs(policy);
     // Limits that pass with time are no limitation, so the ledger and the windows are left out.
     let (ledger, hours) = (NetworkLedgerSpec::default(), Hours::default());
     let decisions = &DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let granted: Vec<_> = Right::ALL.into_iter().filter(|right| ctx.fleet().is_granted(*right)).collect();
-    let observers = ctx.fleet().count_observers(&key);
+
     let unread_chains = ctx.fleet().find_unread_chains(&key);
     let any_answered = has_answered || has_worked;
     let cluster = Cluster {

@@ -7,7 +7,7 @@ use mainstay_analysis::{
     foresight::Findings,
     incidents::{Account, UpgradeCare, describe_chain, describe_rest_of_halt},
 };
-use mainstay_core::{chain::Split, health::span, signal::Now, snapshot::NetworkSnapshot};
+use mainstay_core::{chain::Split, facts::NetworkSnapshot, health::span, signal::Now};
 use mainstay_resources::reported::{AlertLabel, ConditionReason, ConditionType};
 use mainstay_resources::{
     DEFAULT_BLOCK_TIME, Duration, IncidentStatus, Network, NetworkStatus, ReferenceHeadStatus, ReferenceStatus,

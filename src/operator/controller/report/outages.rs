@@ -76,7 +76,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
             .unwrap_or_default();
         all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
     };
-    let mut seen = ctx.fleet().observations(snapshot, now.mono);
+    let mut seen = Observations::of(&ctx.fleet(), snapshot, now.mono);
     if matches!(snapshot.policy.role, Role::Validator | Role::Signer) {
         let groups = ctx.stores.list_groups();
         let members = groups
@@ -124,7 +124,7 @@ fn add_other_policies(
     if snapshot.targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
         return seen;
     }
-    let related = ctx.fleet().list_related_policies(snapshot);
+    let related = ctx.fleet().list_related_policies(own);
     for (key, (_, outages)) in related.iter().filter_map(|key| all.get_key_value(key)) {
         let Some(other) = ctx.stores.policies.get(&key.namespace, &key.name) else { continue };
         // The page about a node may say that it can wait, which that about a validator in its pod cannot.
@@ -154,7 +154,7 @@ pub(super) fn review(
     (subject, known): (&Subject, &NodeHealthPolicyStatus),
     snapshot: &PolicySnapshot,
     (decided, journal): (&[Decided<'_>], &[Arc<NodeRemediation>]),
-    state: &mut mainstay_core::fleet::State,
+    state: &mut mainstay_core::state::State,
     now: Now,
 ) -> Reviewed {
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&snapshot.policy));

@@ -5,12 +5,14 @@ use std::{sync::Arc, time::Duration};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     cause::PodKind,
+    facts::Blocked,
     fleet::Excluded,
+    fleet::Scope,
     health::{Finding, HealthState},
     plan::{self, Decision, Guard, Outlook, Step},
     policy::{Key, Policy, validate, validate_network},
     signal::Now,
-    snapshot::{Blocked, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
 };
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
@@ -40,7 +42,7 @@ const BLIND: &str = "the health of most targets is unknown: check the telemetry 
 
 /// One target and the decision about it.
 pub struct Decided<'a> {
-    pub target: &'a TargetSnapshot,
+    pub target: &'a Target,
     pub decision: Decision,
     /// For a target that does not work.
     pub outlook: Option<Outlook>,
@@ -107,8 +109,8 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
         guard_message: String::new(),
         until: None,
         holding: Vec::new(),
-        stopped_sequencer: decided.target.is_stopped_sequencer,
-        lost_time: i32::try_from(decided.target.lost_time.as_secs())
+        stopped_sequencer: decided.target.is_sequencer() && decided.target.sequencing.is_stopped(),
+        lost_time: i32::try_from(decided.target.past.find_proven_loss().as_secs())
             .ok()
             .filter(|seconds| *seconds > 0)
             .map(|seconds| LostTime { seconds, until: now.wall.to_time() }),
@@ -202,7 +204,7 @@ pub async fn policy(
 
     {
         let (fleet, key) = (ctx.fleet(), Key::of(policy));
-        next.answered_before = fleet.any_answered(&key);
+        next.answered_before = fleet.scope(&key, now).is_some_and(Scope::any_answered);
         next.signers = fleet.list_signers(&key);
         next.waits = fleet.list_waits(&key);
         next.expected_duties = fleet.list_expected_duties(&key);

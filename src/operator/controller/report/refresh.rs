@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use mainstay_core::{fleet::State, health::HealthState, plan::Step, signal::Now, snapshot::TargetSnapshot};
+use mainstay_core::{health::HealthState, plan::Step, signal::Now, snapshot::Target, state::State};
 use mainstay_resources::{
     IncidentStatus, Time,
     policy::{NodeHealthPolicyStatus, TargetStatus},
@@ -25,7 +25,7 @@ pub(super) struct Pace {
 }
 
 /// Whether the numbers in the texts about it may change otherwise than with the clock.
-pub(super) fn has_measurements(target: &TargetSnapshot) -> bool {
+pub(super) fn has_measurements(target: &Target) -> bool {
     let (facts, health) = (&target.facts, &target.facts.health);
     facts.syncing || !facts.triggers.is_empty() || !(health.findings.is_empty() || health.is_a_silence())
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use mainstay_core::{
-    fleet::NoDiskSignal,
+    facts::Plan,
     health::HealthState,
     plan::{
         Step,
@@ -11,7 +11,8 @@ use mainstay_core::{
     },
     policy::Key,
     signal::{Mono, Unknown},
-    snapshot::{Plan, PolicySnapshot, TargetSnapshot},
+    snapshot::{PolicySnapshot, Target},
+    views::NoDiskSignal,
 };
 use mainstay_resources::{
     NodeRemediation,
@@ -61,7 +62,7 @@ fn disk_watched(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Option<N
 }
 
 /// For a target that still works. Any other has an outage with its own alert.
-fn explain_blocked_repair(target: &TargetSnapshot) -> Option<String> {
+fn explain_blocked_repair(target: &Target) -> Option<String> {
     let facts = Some(&target.facts).filter(|facts| facts.health.kind == HealthState::Healthy)?;
     // Upgrades and rollouts have conditions of their own.
     facts
@@ -78,7 +79,7 @@ fn explain_blocked_repair(target: &TargetSnapshot) -> Option<String> {
         })
 }
 
-fn explain_changes(target: &TargetSnapshot, journal: &[Arc<NodeRemediation>]) -> impl Iterator<Item = String> {
+fn explain_changes(target: &Target, journal: &[Arc<NodeRemediation>]) -> impl Iterator<Item = String> {
     let raises = journal.iter().filter_map(|entry| Some((acted_at(entry)?, find_raise(entry, &target.pod)?)));
     let memory = raises.max_by_key(|(at, _)| *at).map(|(_, raise)| {
         format!(

@@ -1,8 +1,9 @@
 //! The conditions about the guarded rollout of a policy's pods.
 
 use mainstay_core::{
+    facts::{Rollout, RolloutState},
     plan::Decision,
-    snapshot::{PolicySnapshot, Rollout, RolloutState},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::reported::{ConditionReason, ConditionType};
 

@@ -1,11 +1,12 @@
 //! Which remediations ask for an alert. The outage of their replica says for how long it lasts.
 
 use mainstay_core::{
+    facts::{TargetFacts, time_to_have_helped},
     health::HealthState,
     incident::{Outage, Page},
     plan::steps::changed_at,
     signal::Now,
-    snapshot::{PolicySnapshot, TargetFacts, time_to_have_helped},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{ALERT_ENDED, NodeRemediation, Phase, reported::RemediationReason};
 

@@ -90,9 +90,8 @@ fn missing_signals(ctx: &Context, snapshot: &PolicySnapshot, now: Mono) -> Optio
     let of_targets = fleet.watched(&key, now).filter_map(|target| {
         let rules =
             target.list_unevaluated_rules().map(|rule| format!("{} for rule {}", rule.signal.name(), rule.name));
-        let lacks_disk = grows
-            && target.health().kind == HealthState::Healthy
-            && target.micros(Signal::DiskUsedRatio).is_none();
+        let lacks_disk =
+            grows && target.health.kind == HealthState::Healthy && target.micros(Signal::DiskUsedRatio).is_none();
         let missing: Vec<_> =
             rules.chain(lacks_disk.then(|| "disk_used_ratio for the step grow".to_owned())).collect();
         (!missing.is_empty()).then(|| format!("{} has no value of {}", target.pod.name, missing.join(", ")))
@@ -114,8 +113,10 @@ fn describe_unchecked_signatures(ctx: &Context, snapshot: &PolicySnapshot, now: 
 }
 
 fn optimism(snapshot: &PolicySnapshot) -> Option<String> {
-    let stuck =
-        snapshot.targets.iter().filter(|of| of.is_optimistic && of.facts.health.kind == HealthState::Healthy);
+    let stuck = snapshot
+        .targets
+        .iter()
+        .filter(|of| of.optimism.is_lasting() && of.facts.health.kind == HealthState::Healthy);
     let list = listed(stuck.map(|target| target.facts.pod.clone()))?;
     Some(format!(
         "{list}: follows the chain optimistically, so validators cannot use it; check its execution client"

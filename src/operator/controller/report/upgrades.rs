@@ -2,10 +2,11 @@
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
+    facts::{NetworkSnapshot, Stop},
+    plan::steps::upgrade::skipped::explain_skipped_upgrades,
     plan::{Readiness, steps::Right},
     policy::{Key, upgrade::Scheduled},
     signal::{Now, Upgrade, Wall},
-    snapshot::{NetworkSnapshot, Stop},
 };
 use mainstay_resources::{
     UpgradeStatus,
@@ -33,7 +34,7 @@ pub(super) async fn conditions(
     now: Now,
 ) -> Vec<NewCondition> {
     let mut conditions = vec![upgrading(network.upgrade.as_ref())];
-    let skipped = listed(ctx.fleet().explain_skipped_upgrades(&network.plan.name).into_iter());
+    let skipped = listed(explain_skipped_upgrades(&ctx.fleet(), &network.plan.name).into_iter());
     let at_risk = |message| (ConditionType::UpgradeAtRisk, ConditionReason::DeadlineNear, message);
     let Some((upgrade, left)) = network.next_upgrade(now.wall) else {
         conditions.extend(present([at_risk(skipped)]));

@@ -3,6 +3,7 @@
 mod transitions;
 
 use mainstay_core::{
+    facts::{PodFacts, PodPresent, Results, StepResult},
     plan::{
         Approval, Guard, Spending, Step,
         ledger::{self, Ask, Claim},
@@ -11,7 +12,6 @@ use mainstay_core::{
     policy::{BudgetLimit, Policy},
     remediation::{Effect, End, Entry, Event, Executor, LockOutcome, Order, Outcome, Progress},
     signal::{Mono, Server},
-    snapshot::{PodFacts, PodPresent, Results, StepResult},
 };
 use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase, RemediationRef};
 

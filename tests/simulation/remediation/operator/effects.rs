@@ -1,11 +1,13 @@
 //! The effects of a remediation in the simulation.
 
 use mainstay_core::{
+    plan::verification::observe,
     plan::{
         Approval, Guard, Step, all,
         ledger::{self, Ask, Claim},
     },
     remediation::{Effect, Event, LockOutcome, Outcome},
+    signal::Now,
     signal::Server,
 };
 use mainstay_resources::RemediationRef;
@@ -82,8 +84,11 @@ impl Run {
                 Event::Acted { outcome, now: server.0 }
             }
             Effect::Observe { .. } => {
-                let observation =
-                    self.fleet.observe(&key(), &journal.slot, &journal.uid, false, self.cluster.mono());
+                let observation = observe(
+                    self.fleet.scope(&key(), Now::of(self.cluster.mono())),
+                    |scope| scope.find_successor(&journal.slot, &journal.uid, false),
+                    None,
+                );
                 Event::Observed { observation, now: server.0 }
             }
             Effect::Release { acted, exhausted } => {

@@ -3,10 +3,11 @@
 use mainstay_resources::{policy::ResyncCause, reported::Cause};
 
 use crate::{
+    facts::{Pace, Start, SyncFacts},
     plan::{Step, steps::Situation},
     policy::ResyncStep,
     signal::{Signal, kubernetes::KnownExit},
-    snapshot::{Pace, Start, SyncFacts, TargetSnapshot},
+    snapshot::Target,
 };
 
 /// The speed of a sync is judged after this time (milliseconds).
@@ -53,14 +54,10 @@ impl Found {
 }
 
 /// With its evidence.
-pub(super) fn find(
-    situation: &Situation<'_>,
-    step: &ResyncStep,
-    target: &TargetSnapshot,
-) -> Option<(String, Found)> {
+pub(super) fn find(situation: &Situation<'_>, step: &ResyncStep, target: &Target) -> Option<(String, Found)> {
     let diagnosis = situation.diagnose(target).filter(|_| !target.pod.terminating)?;
     let (health, is_restarted) = (&target.facts.health, situation.follows_failed_restart(target));
-    let logged = target.logged.as_ref().filter(|logged| logged.cause == diagnosis.cause && !logged.is_guess);
+    let logged = target.logged_cause().filter(|logged| logged.cause == diagnosis.cause && !logged.is_guess);
     let container = situation.snapshot.policy.node_container(&target.pod);
     // An init container that fails has a wrong setting, or a bad download.
     let has_exited = container.is_some_and(|of| of.failed_at.is_some() && of.failed_at == target.pod.exited_at);
@@ -124,12 +121,16 @@ pub(super) fn find(
 }
 
 /// Not in a sync that downloads the state first: there the head says nothing about the time that is left.
-fn is_hopelessly_behind(situation: &Situation<'_>, step: &ResyncStep, target: &TargetSnapshot) -> bool {
-    let (facts, within) = (situation.repair_facts(target), step.within.as_millis());
+fn is_hopelessly_behind(situation: &Situation<'_>, step: &ResyncStep, target: &Target) -> bool {
+    let within = step.within.as_millis();
     let mut lags = target.facts.health.firing().filter(|of| of.signal == Some(Signal::HeadLag));
     let gains_nothing = matches!(target.facts.pace, Some(Pace::FallsBehind(_)));
     lags.any(|of| situation.now.mono.since(of.breach_since) >= BEHIND_FOR)
         && target.facts.sync == SyncFacts::Head
-        && facts.behind_by > Some(within)
-        && (gains_nothing || facts.catches_up_in > Some(within))
+        && target.lag.map(|lag| lag.saturating_mul(situation.scope.block_time())) > Some(within)
+        && (gains_nothing
+            || situation
+                .member(target)
+                .micros(Signal::SyncRemaining)
+                .is_some_and(|time| time / 1_000 > within.into()))
 }

@@ -10,18 +10,18 @@ use crate::{
     },
     pod::PodView,
     policy::ResyncStep,
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 fn has_first_block(situation: &Situation<'_>, pod: &PodView) -> Option<bool> {
-    situation.facts.find_record(&situation.snapshot.policy, pod)?.has_first_block
+    situation.scope.get(&pod.uid)?.find_record()?.has_first_block
 }
 
 /// Refuses a source that starts from a recent state.
 pub(super) fn check(
     situation: &Situation<'_>,
     step: &ResyncStep,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(), Obstacle> {
     // In other families, pruned nodes keep all blocks too.
@@ -40,7 +40,7 @@ pub(super) fn check(
 }
 
 /// Whether a claim is of a sibling that is known to keep as much history as the target may have.
-pub(super) fn is_kept_by(situation: &Situation<'_>, target: &TargetSnapshot, claim: &str) -> bool {
+pub(super) fn is_kept_by(situation: &Situation<'_>, target: &Target, claim: &str) -> bool {
     let (policy, own) = (&situation.snapshot.policy, &target.pod);
     let mut pods = situation.snapshot.targets.iter().map(|other| &other.pod);
     pods.find(|pod| policy.chain_claim(pod) == Ok(claim)).is_some_and(|pod| {

@@ -8,26 +8,26 @@ use super::{
     cause::{Basis, Found},
 };
 use crate::{
+    fleet::{Member, Partners},
+    journal::{acted_at, changed_at},
     plan::{
         Step,
         steps::{
             Situation,
-            plan::{Obstacle, acted_at, changed_at, impossible, waits},
+            plan::{Obstacle, impossible, waits},
         },
     },
-    pod::PodView,
-    policy::Policy,
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 /// Each start may help for a while. A node that works this long after a resync has got over its fault (milliseconds).
 const RECOVERED_AFTER: u64 = 30 * 60_000;
 
-/// A replica, by its policy and its present pod.
-type Replica<'a> = (&'a Policy, &'a PodView);
-
-fn list_resyncs<'a>(situation: &Situation<'a>, (policy, pod): Replica<'_>) -> Vec<&'a NodeRemediation> {
-    situation.entries_with(policy, Step::Resync).filter(|entry| entry.spec.target.pod == pod.name).collect()
+fn list_resyncs<'a>(situation: &Situation<'a>, of: Member<'_>) -> Vec<&'a NodeRemediation> {
+    situation
+        .entries_with(of.policy(), Step::Resync)
+        .filter(|entry| entry.spec.target.pod == of.pod.name)
+        .collect()
 }
 
 /// Not one whose download has failed, or that was refused.
@@ -40,29 +40,28 @@ fn brings_new_data(action: &ResyncAction) -> bool {
     action.prepare.as_deref() != Some(ROLLBACK)
 }
 
-fn has_recovered_since(situation: &Situation<'_>, (policy, pod): Replica<'_>, entry: &NodeRemediation) -> bool {
-    situation.facts.worked_at(policy, pod) > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
+fn has_recovered_since(replica: Member<'_>, entry: &NodeRemediation) -> bool {
+    replica.find_recorded_work() > changed_at(entry).map(|ended| ended.plus(RECOVERED_AFTER))
 }
 
 /// The resyncs of the target's replica that its fault has outlasted.
-pub(super) fn list<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a ResyncAction> {
-    let own = (&*situation.snapshot.policy, &*target.pod);
+pub(super) fn list<'a>(situation: &Situation<'a>, target: &Target) -> Vec<&'a ResyncAction> {
+    let own = situation.member(target);
     let was_in_vain = |entry: &&NodeRemediation| {
-        (has_failed_with_its_data(entry) || entry.phase() == Phase::Succeeded)
-            && !has_recovered_since(situation, own, entry)
+        (has_failed_with_its_data(entry) || entry.phase() == Phase::Succeeded) && !has_recovered_since(own, entry)
     };
     let entries = list_resyncs(situation, own).into_iter().filter(was_in_vain);
     entries.filter_map(|entry| entry.spec.action.resync.as_ref()).collect()
 }
 
 /// Whether the target last worked before a resync has ended. A fault that came later may be another one.
-fn has_failed_before(situation: &Situation<'_>, target: &TargetSnapshot, entry: &NodeRemediation) -> bool {
-    situation.facts.worked_at(&situation.snapshot.policy, &target.pod) < changed_at(entry)
+fn has_failed_before(situation: &Situation<'_>, target: &Target, entry: &NodeRemediation) -> bool {
+    situation.member(target).find_recorded_work() < changed_at(entry)
 }
 
 /// The resyncs of other replicas that have not worked since. A replica has no pod while its old data return, so these are
 /// found in the journal.
-fn list_of_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> Vec<&'a NodeRemediation> {
+fn list_of_siblings<'a>(situation: &Situation<'a>, target: &Target) -> Vec<&'a NodeRemediation> {
     let is_unhelped = |entry: &&NodeRemediation| {
         let mut pods = situation.snapshot.targets.iter().filter(|of| of.facts.slot == entry.spec.target.slot);
         match pods.next() {
@@ -77,7 +76,7 @@ fn list_of_siblings<'a>(situation: &Situation<'a>, target: &TargetSnapshot) -> V
 /// The pod of a sibling that new data of this kind have left as it was, and that has failed together with the target.
 pub(super) fn find_sibling<'a>(
     situation: &Situation<'a>,
-    target: &TargetSnapshot,
+    target: &Target,
     is_of_the_kind: impl Fn(&ResyncAction) -> bool,
 ) -> Option<&'a str> {
     let was_in_vain = |entry: &&NodeRemediation| {
@@ -89,7 +88,7 @@ pub(super) fn find_sibling<'a>(
     list_of_siblings(situation, target).into_iter().find(was_in_vain).map(|entry| entry.spec.target.pod.as_str())
 }
 
-pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
+pub(super) fn check(situation: &Situation<'_>, target: &Target, found: Found) -> Result<(), Obstacle> {
     // A node that reports damage shows itself what is wrong, and one copy may be as damaged as its own.
     if found.lacks_data || matches!((found.cause, found.basis), (ResyncCause::DataCorrupt, Basis::Own)) {
         return Ok(());
@@ -105,17 +104,17 @@ pub(super) fn check(situation: &Situation<'_>, target: &TargetSnapshot, found: F
 }
 
 /// Two pods that work together fail together, whichever is at fault.
-fn check_partners(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
-    let own = (&*situation.snapshot.policy, &*target.pod);
-    for &partner in situation.facts.of(&target.pod).iter().flat_map(|of| &of.partners) {
-        let name = &partner.1.name;
+fn check_partners(situation: &Situation<'_>, target: &Target) -> Result<(), Obstacle> {
+    let own = situation.member(target);
+    for partner in Partners::of(own.scope).links.iter().flat_map(|link| link.partners_of(own)) {
+        let name = &partner.pod.name;
         for entry in list_resyncs(situation, partner) {
             if matches!(entry.phase(), Phase::Acting | Phase::Verifying) {
                 return waits(format!("the data of its partner {name} are being replaced"));
             }
             if has_failed_with_its_data(entry)
                 && entry.spec.action.resync.as_ref().is_some_and(brings_new_data)
-                && ![own, partner].into_iter().any(|replica| has_recovered_since(situation, replica, entry))
+                && ![own, partner].into_iter().any(|replica| has_recovered_since(replica, entry))
             {
                 return impossible(format!("new data have not helped its partner {name}: read the logs of both"));
             }
@@ -124,7 +123,7 @@ fn check_partners(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<
     Ok(())
 }
 
-fn check_siblings(situation: &Situation<'_>, target: &TargetSnapshot, found: Found) -> Result<(), Obstacle> {
+fn check_siblings(situation: &Situation<'_>, target: &Target, found: Found) -> Result<(), Obstacle> {
     let entries = list_of_siblings(situation, target);
     let was_in_vain = |entry: &&&NodeRemediation| {
         let order = |of: &NodeRemediation| (acted_at(of), of.spec.attempt);

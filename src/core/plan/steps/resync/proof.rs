@@ -9,13 +9,13 @@ use super::{
 use crate::{
     health::HealthState,
     plan::steps::{
-        HealthyNode, Situation,
+        Situation,
         plan::{Obstacle, impossible, waits},
     },
     pod::PodView,
     policy::{Policy, ResyncStep},
     signal::Signal,
-    snapshot::TargetSnapshot,
+    snapshot::Target,
 };
 
 /// Every reference has been asked for a block by then (milliseconds).
@@ -24,7 +24,7 @@ const ALL_REPORT_WITHIN: u64 = 60_000;
 pub(super) fn check(
     situation: &Situation<'_>,
     step: &ResyncStep,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(), Obstacle> {
     check_fork(situation, target)?;
@@ -35,11 +35,11 @@ pub(super) fn check(
 }
 
 /// A majority of own nodes can outvote the one that is right, together with its reference.
-fn check_fork(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
+fn check_fork(situation: &Situation<'_>, target: &Target) -> Result<(), Obstacle> {
     let Some(fork) = target.facts.health.firing().find(|finding| finding.signal == Some(Signal::BlockHash)) else {
         return Ok(());
     };
-    if situation.repair_facts(target).has_two_camps {
+    if situation.scope.network().is_some_and(|network| network.chain.has_two_camps()) {
         impossible("it is not the only node with other blocks: decide which chain is right")
     } else if situation.now.mono.since(fork.breach_since) < ALL_REPORT_WITHIN {
         waits("other nodes may have the same blocks")
@@ -52,14 +52,16 @@ fn check_fork(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), 
 fn check_namespace(
     situation: &Situation<'_>,
     step: &ResyncStep,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(), Obstacle> {
-    let pod = situation.facts.of(&target.pod);
+    let (member, view) = (situation.member(target), situation.member(target).view());
     let least_lag = if found.cause == ResyncCause::Behind { step.within.as_millis() } else { 0 };
     let claim = match found.basis {
-        Basis::Hashes if !pod.is_some_and(|pod| pod.is_outvoted) => "its hashes are wrong",
-        Basis::Heads if pod.and_then(|pod| pod.lag) <= Some(least_lag) => "it is behind",
+        Basis::Hashes if ![view.block, view.state].iter().flatten().any(crate::chain::Comparison::differs) => {
+            "its hashes are wrong"
+        }
+        Basis::Heads if find_lag_in_namespace(member) <= Some(least_lag) => "it is behind",
         _ => return Ok(()),
     };
     impossible(format!(
@@ -82,10 +84,10 @@ fn running_release<'a>(policy: &Policy, pod: &'a PodView) -> Option<&'a str> {
 fn check_release(
     situation: &Situation<'_>,
     step: &ResyncStep,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(), Obstacle> {
-    let (facts, policy) = (situation.facts, &*situation.snapshot.policy);
+    let policy = situation.scope.policy;
     if target
         .facts
         .health
@@ -98,13 +100,13 @@ fn check_release(
     let Some(release) = running_release(policy, &target.pod) else {
         return waits("the status of its pod does not say which image it runs");
     };
-    let runs_it = |node: &HealthyNode<'_>| running_release(node.policy, node.pod) == Some(release);
-    if facts.working_nodes().any(runs_it) {
+    let runs_it = |node: crate::fleet::Member<'_>| running_release(node.policy(), &node.pod) == Some(release);
+    if situation.scope.healthy_nodes().filter(|node| node.run.has_worked()).any(runs_it) {
         return Ok(());
     }
     let image = policy.node_container(&target.pod).map_or("", |container| container.image.as_str());
     let siblings = list_siblings(situation, target);
-    if facts.healthy_nodes.iter().any(runs_it)
+    if situation.scope.healthy_nodes().any(runs_it)
         || siblings
             .iter()
             .any(|other| matches!(other.facts.health.kind, HealthState::Suspect | HealthState::Unknown))
@@ -114,7 +116,7 @@ fn check_release(
     if !siblings.is_empty() {
         return impossible(format!("no other node works with the image {image}, so the release may be at fault"));
     }
-    let former = facts.find_record(policy, &target.pod).and_then(|record| record.image.as_deref());
+    let former = situation.member(target).find_record().and_then(|record| record.image.as_deref());
     if let Some(former) = former.filter(|former| release_of(former) != Some(release)) {
         return impossible(format!("the node worked with {former}, so the release {image} may be at fault"));
     }
@@ -127,23 +129,25 @@ fn check_release(
              the data yourself"
         ));
     }
-    if found.cause == ResyncCause::Behind && !found.lacks_data && facts.healthy_nodes.is_empty() {
+    if found.cause == ResyncCause::Behind && !found.lacks_data && situation.scope.healthy_nodes().next().is_none()
+    {
         return impossible("its data are old, and the last good copy: replace them yourself");
     }
     Ok(())
 }
 
 /// With another database backend or folder, a node reports sound data as damaged.
-fn check_template(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<(), Obstacle> {
-    let (facts, policy) = (situation.facts, &*situation.snapshot.policy);
+fn check_template(situation: &Situation<'_>, target: &Target) -> Result<(), Obstacle> {
     let Some(revision) = target.pod.revision() else { return Ok(()) };
     let has_it = |pod: &PodView| pod.revision() == Some(revision);
     let siblings = list_siblings(situation, target);
-    let may_be_the_cause = match facts.find_record(policy, &target.pod) {
+    let may_be_the_cause = match situation.member(target).find_record() {
         Some(ReplicaRecord { revision: Some(former), failed, .. }) => former != revision && !failed,
         _ => siblings.iter().any(|other| other.pod.owner == target.pod.owner && !has_it(&other.pod)),
     };
-    if !may_be_the_cause || facts.working_nodes().any(|node| has_it(node.pod)) {
+    if !may_be_the_cause
+        || situation.scope.healthy_nodes().filter(|node| node.run.has_worked()).any(|node| has_it(&node.pod))
+    {
         Ok(())
     } else if siblings.iter().any(|other| has_it(&other.pod) && other.facts.health.kind != HealthState::Unhealthy)
     {
@@ -154,4 +158,14 @@ fn check_template(situation: &Situation<'_>, target: &TargetSnapshot) -> Result<
              a healthy node"
         ))
     }
+}
+
+/// How far it is behind the references and the healthy nodes of its own namespace (milliseconds).
+fn find_lag_in_namespace(target: crate::fleet::Member<'_>) -> Option<u64> {
+    let (scope, signal) = (target.scope, crate::signal::Signal::Head);
+    let references = scope.chain()?.references().filter_map(|(_, head)| head.ok());
+    let highest =
+        scope.healthy_nodes().filter_map(|node| node.current(signal, scope.now.mono)).chain(references).max()?;
+    let own = target.current(signal, scope.now.mono).or_else(|| Some(target.values.peak(signal)?.0))?;
+    Some(highest.saturating_sub(own).saturating_mul(scope.block_time()))
 }

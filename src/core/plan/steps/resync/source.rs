@@ -7,15 +7,16 @@ use mainstay_resources::{
 
 use super::{ROLLBACK, cause::Found, history, in_vain, list_siblings};
 use crate::{
+    facts::{CronJobFacts, VolumeSnapshot},
     plan::{
         Step,
         steps::{
-            Right, Situation,
-            plan::{Obstacle, changed_at, impossible, waits},
+            Right, Situation, changed_at,
+            plan::{Obstacle, impossible, waits},
         },
     },
     policy::ResyncStep,
-    snapshot::{CronJobFacts, TargetSnapshot, VolumeSnapshot},
+    snapshot::Target,
 };
 
 /// In millionths: above it, new data of the same size do not fit beside the old.
@@ -26,7 +27,7 @@ const MAX_AGE: Duration = Duration::from_secs(48 * 3_600);
 pub(super) fn choose(
     situation: &Situation<'_>,
     step: &ResyncStep,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(Option<String>, Option<VolumeSwap>), Obstacle> {
     let is_recent = |at| situation.now.server.since(at) < step.cooldown.as_millis();
@@ -92,7 +93,7 @@ fn check_in_place(
     situation: &Situation<'_>,
     step: &ResyncStep,
     method: &str,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<(), Obstacle> {
     let (policy, pod) = (&situation.snapshot.policy, &target.pod);
@@ -118,7 +119,7 @@ fn check_in_place(
         history::check(situation, step, target, found)?;
     }
     let reported = pod.details.resync_report.as_ref().and_then(|report| report.find_method(method));
-    check_room(method, reported, situation.repair_facts(target).disk_used).or_else(impossible)
+    check_room(method, reported, target.find_disk_use(situation.now.mono)).or_else(impossible)
 }
 
 /// An init container that reports its methods measures the volume itself, and changes nothing if that lacks room.
@@ -140,20 +141,19 @@ pub(crate) fn check_room(method: &str, reported: Option<&MethodReport>, used: Op
 fn find_snapshot<'a>(
     situation: &Situation<'_>,
     source: &SnapshotSource,
-    target: &'a TargetSnapshot,
+    target: &'a Target,
     claim: &str,
     needs_history: bool,
 ) -> Result<&'a VolumeSnapshot, Obstacle> {
-    let (policy, facts, max_age) =
-        (&situation.snapshot.policy, situation.facts, source.max_age.unwrap_or(MAX_AGE));
-    let worked_at = facts.worked_at(policy, &target.pod);
+    let (policy, max_age) = (&situation.snapshot.policy, source.max_age.unwrap_or(MAX_AGE));
+    let worked_at = situation.member(target).find_recorded_work();
     let is_safe = |snapshot: &VolumeSnapshot| {
         if snapshot.claim == claim {
             return Some(snapshot.taken_at) < worked_at;
         }
         // The snapshot of another node has that node's keys.
         source.cron_job.is_some()
-            && !facts.claims_of_signers.contains(&snapshot.claim)
+            && !situation.scope.fleet.is_claim_of_signer(&policy.id.namespace, &snapshot.claim)
             && (!needs_history || history::is_kept_by(situation, target, &snapshot.claim))
     };
     let fits = |snapshot: &&VolumeSnapshot| {
@@ -185,17 +185,17 @@ fn plan_swap(
     situation: &Situation<'_>,
     step: &ResyncStep,
     source: &SnapshotSource,
-    target: &TargetSnapshot,
+    target: &Target,
     found: Found,
 ) -> Result<VolumeSwap, Obstacle> {
     let policy = &situation.snapshot.policy;
     situation.require(Right::Snapshots)?;
     policy.chain_claim(&target.pod).or_else(impossible)?;
     if target.facts.has_signed {
-        let is_standby = situation.facts.of(&target.pod).is_some_and(|pod| pod.is_standby == Some(true));
+        let is_standby = situation.member(target).is_in_group() && situation.member(target).is_standby();
         policy.check_snapshot_for_signer(&target.pod, is_standby).or_else(impossible)?;
     }
-    if let Some(doubt) = situation.find_signing_doubt(target) {
+    if let Some(doubt) = situation.member(target).find_signing_doubt() {
         return impossible(doubt);
     }
     let claim = situation.inspected(target, |inspection| &inspection.claim)?;

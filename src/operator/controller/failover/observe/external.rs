@@ -1,6 +1,6 @@
 //! What moves signing where no process of Mainstay does: the endpoint of a remote signer, and the owner's own job.
 
-use mainstay_core::{encoding::to_lower_hex, snapshot::CronJobFacts};
+use mainstay_core::{encoding::to_lower_hex, facts::CronJobFacts};
 use mainstay_resources::{FailoverGroup, JobHandover};
 use mainstay_signing::{
     External, HandOver, Holder, Part, Phase, Record, Run,

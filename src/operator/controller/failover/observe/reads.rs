@@ -2,7 +2,11 @@
 
 use std::{collections::BTreeSet, sync::atomic::Ordering};
 
-use mainstay_core::{pod::PodView, signal::Mono};
+use mainstay_core::{
+    plan::steps::failover::fitness::{find_punishment, rank_standby},
+    pod::PodView,
+    signal::Mono,
+};
 use mainstay_resources::{FailoverGroup, SigningOrder};
 use mainstay_signing::{
     HandOver, Holder, HolderPod, Phase, Pod, Record,
@@ -177,7 +181,7 @@ pub fn update_memory(of: &Controller, group: &FailoverGroup, reads: &Reads, memo
         None => used,
     };
     let uids: Vec<_> = reads.pods.iter().map(|(_, pod)| pod.uid.clone()).collect();
-    memory.saw_punishment(ctx.fleet().punished_at(&group.spec.network, &uids, now));
+    memory.saw_punishment(find_punishment(&ctx.fleet(), &group.spec.network, &uids, now));
 }
 
 /// Why a group cannot be served, if it contradicts its identity or its network.
@@ -222,7 +226,7 @@ fn candidates(ctx: &Context, group: &FailoverGroup, pods: &[(String, PodView)], 
     let candidate = |(member, pod): &(String, PodView)| {
         let node = pod.node.clone().unwrap_or_default();
         let of = Pod { member: member.clone(), uid: pod.uid.clone(), node };
-        Candidate { pod: of.into(), rank: fleet.standby(pod, &group.spec.standby, now) }
+        Candidate { pod: of.into(), rank: rank_standby(&fleet, pod, &group.spec.standby, now) }
     };
     pods.iter().map(candidate).collect()
 }

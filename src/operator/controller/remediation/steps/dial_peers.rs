@@ -23,10 +23,10 @@ pub(super) async fn dial(running: &RunningRemediation<'_>) -> Result<(), String>
         .zip(snapshot.peers.as_ref())
         .ok_or("the policy of the peers is gone")?;
     let mut addresses = Vec::new();
-    for pod in peers.pods.iter().filter(|pod| pod.uid != target.uid).take(MOST_PEERS) {
+    for pod in peers.1.iter().filter(|pod| pod.uid != target.uid).take(MOST_PEERS) {
         let port = resolve_port(&step.port, &pod.ports).map_err(|why| format!("{}: {why}", pod.name))?;
         let ip = pod.ip.as_deref().and_then(|ip| ip.parse().ok());
-        let id = node_id(&ctx.probes, &rpc_url(ctx, &peers.policy, pod)?).await;
+        let id = node_id(&ctx.probes, &rpc_url(ctx, &peers.0, pod)?).await;
         addresses.extend(id.zip(ip).map(|(id, ip)| format!("{id}@{}", SocketAddr::new(ip, port))));
     }
     if addresses.is_empty() {

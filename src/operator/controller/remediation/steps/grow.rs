@@ -2,8 +2,8 @@
 
 use mainstay_core::{
     cause::Cause,
+    facts::Claim,
     remediation::{Observation, Outcome, Progress},
-    snapshot::Claim,
 };
 use mainstay_resources::GrowAction;
 

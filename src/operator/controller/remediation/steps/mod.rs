@@ -20,10 +20,14 @@ mod switch_upstream;
 use std::sync::Arc;
 
 use mainstay_core::{
+    facts::Stop,
+    fleet::{Member, Scope},
     plan::{Step, steps::acted_at},
+    plan::{steps::restart::grace::find_grace, verification},
     pod::PodView,
     remediation::{Event, LANDS_WITHIN, Observation, Outcome, Progress},
-    snapshot::{Stop, TargetSnapshot},
+    signal::Server,
+    snapshot::Target,
 };
 use mainstay_resources::{Phase, RestartMethod};
 
@@ -131,7 +135,7 @@ impl RunningRemediation<'_> {
 
     /// In seconds; `None` if the target keeps its own.
     pub(super) fn find_grace(&self) -> Option<u32> {
-        self.ctx.fleet().find_grace(&self.policy_key(), &self.order.uid, self.order.step, self.ctx.clock.mono())
+        self.ask(|scope| find_grace(scope.get(&self.order.uid)?, self.order.step))
     }
 
     async fn remove_target(&self, method: RestartMethod, resource_version: &str) -> Outcome {
@@ -169,15 +173,26 @@ impl RunningRemediation<'_> {
 
     /// The pod that fills the target's slot now. `stays`: the step does not replace the target.
     fn observe_health(&self, stays: bool) -> Observation {
-        let (target, now) = (&self.object.spec.target, self.ctx.clock.mono());
-        self.ctx.fleet().observe(&self.policy_key(), &target.slot, &target.uid, stays, now)
+        let target = &self.object.spec.target;
+        self.observe_pod(|scope| scope.find_successor(&target.slot, &target.uid, stays), None)
+    }
+
+    /// Asks the fleet about the policy of this step.
+    fn ask<T>(&self, question: impl FnOnce(Scope<'_>) -> Option<T>) -> Option<T> {
+        question(self.ctx.fleet().scope(&self.policy_key(), self.ctx.now())?)
+    }
+
+    fn observe_pod(
+        &self,
+        find: impl FnOnce(Scope<'_>) -> Option<Member<'_>>,
+        changed_at: Option<Server>,
+    ) -> Observation {
+        verification::observe(self.ctx.fleet().scope(&self.policy_key(), self.ctx.now()), find, changed_at)
     }
 
     /// The first pod that fits, which has had another release since the action.
     fn observe_release(&self, fits: &dyn Fn(&PodView) -> bool) -> Observation {
-        let now = self.ctx.now();
-        let since = acted_at(&self.object).unwrap_or(now.server);
-        self.ctx.fleet().observe_release(&self.policy_key(), fits, since, now)
+        self.observe_pod(|scope| scope.find(fits), acted_at(&self.object).or(Some(self.ctx.now().server)))
     }
 
     /// After a request to the pod: it is healthy, and nothing calls for the step any more.
@@ -193,12 +208,12 @@ impl RunningRemediation<'_> {
     }
 
     /// The target, as its policy evaluates it now.
-    fn find_target(&self) -> Option<TargetSnapshot> {
+    fn find_target(&self) -> Option<Target> {
         self.snapshot()?.targets.into_iter().find(|target| target.facts.uid == self.order.uid)
     }
 
     /// The same for the pods of its replica: the target, its replacement, or both.
-    fn list_targets_in_slot(&self) -> impl Iterator<Item = TargetSnapshot> {
+    fn list_targets_in_slot(&self) -> impl Iterator<Item = Target> {
         let targets = self.snapshot().into_iter().flat_map(|snapshot| snapshot.targets);
         targets.filter(|target| target.facts.slot == self.object.spec.target.slot)
     }

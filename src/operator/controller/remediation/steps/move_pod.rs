@@ -3,10 +3,11 @@
 //! It never sets the taint `out-of-service`, which is safe only for a machine that is known to be switched off.
 
 use mainstay_core::{
+    facts::PeerView,
+    plan::guards::removal::find_overlap_risk,
     pod::PodView,
     remediation::{Outcome, Progress},
     signal::PeerObservation,
-    snapshot::PeerView,
 };
 use mainstay_resources::{MoveAction, RestartMethod};
 
@@ -35,7 +36,7 @@ pub(super) async fn advance(running: &RunningRemediation<'_>) -> Progress {
         return Progress::Done;
     }
     if let Some(snapshot) = running.snapshot().filter(|of| of.policy.shared_slashing_protection) {
-        if let Some(why) = running.ctx.fleet().find_overlap_risk(&snapshot.policy, &pod) {
+        if let Some(why) = find_overlap_risk(&running.ctx.fleet(), &snapshot.policy, &pod) {
             return Progress::Waits(why);
         }
     } else if running.ctx.fleet().has_signed(&running.policy_key(), &pod) {

@@ -1,12 +1,17 @@
 //! Removes the pod, or restarts only its container if its removal would cost data or risk a key.
 
 use mainstay_core::{
+    facts::Pace,
     plan::steps::acted_at,
+    plan::{
+        guards::removal::find_removal_risk,
+        steps::restart::trials::{find_partner_to_truncate, find_restart_reason},
+        verification::{find_idleness, has_relapsed, needs_only_its_owner},
+    },
     pod::PodView,
     policy::SourceKind,
     remediation::{Observation, Outcome},
     signal::Signal,
-    snapshot::Pace,
 };
 use mainstay_resources::{
     RestartMethod,
@@ -44,17 +49,18 @@ pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
     if let Some(why) = find_idle_validator(running).or_else(|| find_next_switch(running)) {
         return Observation::Failed(why);
     }
-    let (target, now) = (&running.object.spec.target, running.ctx.clock.mono());
+    let target = &running.object.spec.target;
     let is_new = |pod: &PodView| pod.replaces(&target.slot, &target.uid) || pod.was_restarted_by(&running.uid);
-    if let Some(pod) = running.ctx.fleet().find_relapsed_pod(&running.policy_key(), &is_new, now) {
+    if let Some(pod) =
+        running.ask(|scope| Some(scope.find(&is_new).filter(|new| has_relapsed(*new))?.pod.name.clone()))
+    {
         return Observation::Relapsed(pod);
     }
     let pod = running.cached_pod().filter(|pod| !pod.terminating);
     let container = running.object.spec.action.restart.as_ref().and_then(|action| action.container.as_ref());
     match (pod, container) {
         (Some(pod), _) if pod.was_restarted_by(&running.uid) => {
-            let (ctx, key) = (running.ctx, running.policy_key());
-            ctx.fleet().observe_pod(&key, &|pod| pod.was_restarted_by(&running.uid), ctx.clock.mono())
+            running.observe_pod(|scope| scope.find(&|pod| pod.was_restarted_by(&running.uid)), None)
         }
         (Some(_), Some(name)) => {
             Observation::NotYet(format!("the kubelet has not restarted the container {name} yet"))
@@ -65,21 +71,22 @@ pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
 
 /// An empty wallet or an old light client keeps a relayer unhealthy, although its restart has done all that it could.
 fn find_end_of_hang(running: &RunningRemediation<'_>) -> Option<String> {
-    let (spec, key, fleet) = (&running.object.spec, running.policy_key(), running.ctx.fleet());
-    let pod =
-        fleet.find_answering_successor(&key, &spec.target.slot, &spec.target.uid, running.ctx.clock.mono())?;
-    drop(fleet);
-    let policy = running.snapshot()?.policy;
-    let mut silences = policy.rules.iter().filter(|rule| rule.signal == Signal::Reachable);
-    silences.any(|rule| spec.rules.contains(&rule.name)).then_some(pod)
+    let spec = &running.object.spec;
+    running.ask(|scope| {
+        let new = scope.find_successor(&spec.target.slot, &spec.target.uid, false)?;
+        let was_silent = scope
+            .policy
+            .rules
+            .iter()
+            .any(|rule| rule.signal == Signal::Reachable && spec.rules.contains(&rule.name));
+        (was_silent && needs_only_its_owner(new)).then(|| new.pod.name.clone())
+    })
 }
 
 /// The restart follows in any case: it is enough if the client has no such blocks.
 async fn truncate_execution_client(running: &RunningRemediation<'_>) {
     let ctx = running.ctx;
-    let Some((policy, pod)) =
-        ctx.fleet().find_partner_to_truncate(&running.policy_key(), &running.order.uid, ctx.now())
-    else {
+    let Some((policy, pod)) = running.ask(|scope| find_partner_to_truncate(scope.get(&running.order.uid)?)) else {
         return;
     };
     let url = policy.sources.iter().find_map(|source| match &source.kind {
@@ -104,7 +111,8 @@ fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
     if policy.spec.role != Role::Validator || restart.is_some_and(|restart| restart.within.is_some()) {
         return None;
     }
-    let idle_client = ctx.fleet().find_idle_replacement(&key, &target.slot, &target.uid, now.mono);
+    let idle_client =
+        running.ask(|scope| find_idleness(scope.find_successor(&target.slot, &target.uid, false)?));
     idle_client.or_else(|| {
         let mut needed =
             policy.spec.needs.iter().filter_map(|need| ctx.stores.policies.get(&key.namespace, &need.policy));
@@ -122,7 +130,8 @@ fn find_idle_validator(running: &RunningRemediation<'_>) -> Option<String> {
 fn find_next_switch(running: &RunningRemediation<'_>) -> Option<String> {
     running.cached_policy()?.spec.needs.iter().find(|need| need.matching == Matching::Serving)?;
     let mut own = running.list_targets_in_slot();
-    own.find(|new| new.facts.only_reconnects && new.pod.has_started_since(&running.object))?.restart_reason
+    let new = own.find(|new| new.facts.only_reconnects && new.pod.has_started_since(&running.object))?;
+    running.ask(|scope| find_restart_reason(scope.get(&new.pod.uid)?))
 }
 
 /// `None` if the pod may be removed.
@@ -131,7 +140,7 @@ fn choose_container(running: &RunningRemediation<'_>) -> Result<Option<String>, 
         let fleet = running.ctx.fleet();
         fleet
             .policy(&running.object.spec.policy.uid)
-            .is_some_and(|policy| fleet.find_removal_risk(&policy, &pod).is_none())
+            .is_some_and(|policy| find_removal_risk(&fleet, &policy, &pod).is_none())
     });
     if may_go {
         return Ok(None);

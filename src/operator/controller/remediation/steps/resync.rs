@@ -5,6 +5,7 @@ mod swap;
 mod trial;
 
 use mainstay_core::{
+    facts::Plan,
     health::HealthState,
     plan::{
         Step,
@@ -12,7 +13,6 @@ use mainstay_core::{
     },
     pod::PodView,
     remediation::{Observation, Outcome, Progress},
-    snapshot::Plan,
 };
 use mainstay_resources::{RestartMethod, VolumeSwap};
 

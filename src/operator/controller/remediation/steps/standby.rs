@@ -1,6 +1,7 @@
 //! Scales the target's workload to zero and, once its pod has ended, the other to one.
 
 use mainstay_core::{
+    plan::guards::removal::explain_shared_signer,
     pod::belongs_to,
     remediation::{Observation, Outcome, Progress},
 };
@@ -48,11 +49,7 @@ pub(super) async fn advance(running: &RunningRemediation<'_>) -> Progress {
 pub(super) fn observe(running: &RunningRemediation<'_>) -> Observation {
     let action = running.object.spec.action.standby.as_ref();
     let fits = |pod: &_| action.is_some_and(|action| belongs_to(pod, action.kind, &action.to));
-    running.ctx.fleet().observe_pod(
-        &running.policy_key(),
-        &|pod| fits(pod) && !pod.terminating,
-        running.ctx.clock.mono(),
-    )
+    running.observe_pod(|scope| scope.find(&|pod| fits(pod) && !pod.terminating), None)
 }
 
 /// Nothing is stopped unless the other workload can be read too, and has no key of its own.
@@ -81,7 +78,7 @@ async fn read_both(
         let setup = cluster::read_pod_setup(actuator, namespace, action.kind, name).await;
         let setup = setup.map_err(|failed| explain(name, failed.outcome))?;
         let keys = setup.ok_or_else(|| explain(name, cluster::Outcome::Gone))?.key_place;
-        if let Some(why) = running.ctx.fleet().explain_shared_signer(policy, &keys) {
+        if let Some(why) = explain_shared_signer(&running.ctx.fleet(), policy, &keys) {
             return Err(cluster::Outcome::Refused(format!("{name} could get the keys slashed: {why}")));
         }
     }

@@ -66,14 +66,13 @@ fn find_signing_state(running: &RunningRemediation<'_>) -> Option<SigningState> 
 /// From healthy pods, and else from the references. Their addresses may have a secret, so they are not passed on.
 async fn find_trusted_block(running: &RunningRemediation<'_>) -> Option<TrustedBlock> {
     let (ctx, snapshot) = (running.ctx, running.snapshot().filter(|of| of.policy.family == Family::CometBFT)?);
-    let servers: Vec<_> = {
-        let fleet = ctx.fleet();
-        let urls = fleet.healthy_nodes(&snapshot.policy).filter_map(|(policy, pod)| {
-            let (port, path) = policy.find_rpc()?;
-            Some(ctx.pod_url(pod, port).ok()? + path)
+    let servers: Vec<_> = running.ask(|scope| {
+        let urls = scope.healthy_nodes().filter_map(|node| {
+            let (port, path) = node.policy().find_rpc()?;
+            Some(ctx.pod_url(&node.pod, port).ok()? + path)
         });
-        urls.take(WITNESSES).collect()
-    };
+        Some(urls.take(WITNESSES).collect())
+    })?;
     let references = snapshot.network.references.iter().map(|of| of.url.trim_end_matches('/').to_owned());
     if !servers.is_empty() {
         return common_block(&ctx.probes, &servers).await;

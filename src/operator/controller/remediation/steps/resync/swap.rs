@@ -2,8 +2,8 @@
 //! reserves the new volume for the claim's name. Each change first reads whether it is made, so that it can be repeated.
 
 use mainstay_core::{
+    facts::Claim,
     remediation::{Observation, Progress},
-    snapshot::Claim,
 };
 use mainstay_resources::{ClaimRef, RestartMethod, VolumeSwap};
 

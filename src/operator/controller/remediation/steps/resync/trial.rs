@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use mainstay_core::{
+    facts::{Plan, Stop},
     plan::steps::resync::ROLLBACK,
     pod::PodView,
-    snapshot::{Plan, Stop},
 };
 use mainstay_resources::Phase;
 
