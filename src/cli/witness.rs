@@ -175,7 +175,7 @@ pub async fn witness(
             .collect();
         round.alerts = alerts.len();
         vitals.note(round);
-        notifier.sync("witness", alerts, Vec::new(), |_| false, now);
+        notifier.sync("witness", alerts, |_| false, now);
     }
 }
 

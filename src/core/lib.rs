@@ -5,6 +5,7 @@ pub mod cause;
 pub mod chain;
 pub mod client;
 pub mod decode;
+pub mod diagnosis;
 pub mod encoding;
 pub mod facts;
 pub mod fleet;

@@ -48,9 +48,9 @@ pub struct Cluster<'a> {
     /// Whether `notify` names a sink that is configured.
     pub has_sink: bool,
     pub any_answered: bool,
-    /// As `Fleet::count_nodes` counts them.
+    /// As `Scope::count_nodes` counts them.
     pub nodes: usize,
-    /// As `Fleet::count_observers` counts them.
+    /// As `Scope::count_observers` counts them.
     pub observers: usize,
     pub service_obstacle: Option<&'a ServiceObstacle>,
     pub eviction_obstacle: Option<&'a EvictionObstacle>,

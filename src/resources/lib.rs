@@ -126,9 +126,6 @@ pub const ROTATED_BY: &str = "mainstay.dev/rotated-by";
 /// Annotation on the same pod: time of that change (Unix milliseconds, API server's clock).
 pub const ROTATED_AT: &str = "mainstay.dev/rotated-at";
 
-/// Annotation on a `NodeRemediation` whose target has recovered: time at which its alert was resolved.
-pub const ALERT_ENDED: &str = "mainstay.dev/alert-ended";
-
 /// Annotation on a `NodeRemediation` whose old volume is no longer kept: time at which it got its reclaim policy back.
 pub const OLD_VOLUME_RELEASED: &str = "mainstay.dev/old-volume-released";
 

@@ -144,7 +144,6 @@ const SECTIONS: &[(&str, &[[&str; 4]])] = &[
                 "the operator",
                 "keeps it until its phase is final and its concurrency lock is released",
             ],
-            ["alert-ended", "annotation of a `NodeRemediation`", "the operator", "when its alert was resolved"],
             [
                 "old-volume-released",
                 "annotation of a `NodeRemediation`",

@@ -5,10 +5,11 @@ use std::{cmp::Reverse, sync::Arc};
 use mainstay_core::{
     cause::{Effect, EffectKind, PodKind},
     health::HealthState,
-    incident::{Extent, Handling, Outage, Outages, Page, patience},
+    incident::{Extent, Handling, Outage, Outages, Page},
     limitations::ServiceObstacle,
     plan::{Decision, Outlook},
     policy::Policy,
+    policy::patience,
     signal::{Mono, Now, text::abbreviate},
     snapshot::Target,
 };
@@ -98,7 +99,7 @@ impl<'a> PolicyOutages<'a> {
     fn describe_lost_pods(&self) -> Option<IncidentStatus> {
         let shared = self.outages.shared().filter(|shared| shared.extent == Extent::NoPods)?;
         Some(IncidentStatus {
-            id: self.outages.shared_pages().get(&shared.page).map_or_default(|page| page.incident.clone()),
+            id: self.outages.shared_pages.get(&shared.page).map_or_default(|page| page.incident.clone()),
             effect: format!("policy {} has lost all its pods", self.name()),
             since: Some(self.time_of(shared.since)),
             count: Some(0),

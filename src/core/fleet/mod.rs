@@ -247,15 +247,6 @@ impl Fleet {
         self.selecting.get(uid).cloned().unwrap_or_default()
     }
 
-    /// The other policies of its namespace with the same network, or with one of its pods.
-    pub fn list_related_policies(&self, policy: &Policy) -> BTreeSet<Key> {
-        let of_network =
-            self.in_namespace(&policy.id.namespace).filter(|(_, other)| other.policy.network == policy.network);
-        let pods = self.policies.get(&Key::of(policy)).into_iter().flat_map(|entry| entry.targets.keys());
-        let of_pods = pods.filter_map(|uid| self.selecting.get(uid)).flatten();
-        of_network.map(|(key, _)| key).chain(of_pods).filter(|key| key.name != policy.id.name).cloned().collect()
-    }
-
     fn enter<'a>(&'a self, entry: &'a PolicyEntry, now: Now) -> Scope<'a> {
         Scope { fleet: self, entry, policy: &entry.policy, journal: &[], now }
     }

@@ -2,13 +2,13 @@ use mainstay_resources::Family;
 use serde_json::{Value as Json, json};
 
 use crate::{
+    diagnosis::{Case, diagnose},
     facts::TargetFacts,
     fleet::{
         Fleet, TargetKey,
         testing::{network, pod, policy},
     },
     health::HealthState,
-    incident::{Case, diagnose},
     keys::{LastVote, LastVotes, LiveKeys},
     plan::guards::duty::request_schedule,
     plan::verification::observe,

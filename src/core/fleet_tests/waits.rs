@@ -6,12 +6,12 @@ use mainstay_resources::Family;
 use serde_json::{Value as Json, json};
 
 use crate::{
+    diagnosis::{Case, diagnose},
     fleet::{
         Fleet, TargetKey,
         testing::{network, pod, policy},
     },
     health::HealthState,
-    incident::{Case, diagnose},
     keys::Votes,
     plan::steps::restart::grace::find_grace,
     pod::PodView,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use sha2::{Digest, Sha256};
 
-use super::{Observations, Outages};
+use super::{Outages, review::Other};
 use crate::{
     encoding::to_lower_hex,
     policy::Policy,
@@ -20,14 +20,15 @@ pub fn make_id(uid: &str, subject: &str, second: i64) -> String {
 }
 
 impl Outages {
-    pub(super) fn assign_ids(&mut self, policy: &Policy, seen: &Observations, now: Now) {
+    pub(super) fn assign_ids(&mut self, policy: &Policy, others: &[Other<'_>], now: Now) {
         let mut starts = BTreeMap::<String, Mono>::new();
         for (_, outage) in self.all().filter(|(_, outage)| !outage.incident.is_empty() && !outage.recovers()) {
             let start = starts.entry(outage.incident.clone()).or_insert(outage.since);
             *start = outage.since.min(*start);
         }
         for outage in self.all_mut().filter(|outage| outage.incident.is_empty()) {
-            let of_pod = seen.of_other_policies.get(&outage.pod).map(|other| &other.id);
+            let of_pod =
+                others.iter().find(|other| other.outage.pod == outage.pod).map(|other| &other.outage.incident);
             let of_sibling =
                 starts.iter().find(|(_, start)| start.0.abs_diff(outage.since.0) <= TOGETHER).map(|(id, _)| id);
             let new = || make_id(&policy.id.uid, &outage.pod, now.wall_of(outage.since).0 / 1000);

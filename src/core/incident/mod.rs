@@ -1,13 +1,13 @@
 //! PURE. Watches the outcome: a replica that does not work is either being repaired, or a person has an alert about it.
 //!
 //! It asks only whether a replica works and whether something is being done, so no guard and no unknown value can keep an
-//! outage silent. [`Outages::observe`] comes before the decisions about steps, and [`Outages::review`] after them.
+//! outage silent. [`Incidents::observe`] comes before the decisions about steps, and [`Incidents::review`] after them.
 
-mod diagnosis;
 mod id;
-mod neighbours;
 mod pages;
+mod repairs;
 mod replica;
+mod review;
 mod shared;
 mod succession;
 #[cfg(test)]
@@ -22,38 +22,29 @@ use replica::State;
 
 use crate::{
     cause::{Cause, Diagnosis, Effect, EffectKind},
+    diagnosis::{Case, Difference, SharedFault, diagnose},
     facts::PodFacts,
     health::{Finding, HealthState},
     pod::Place,
+    policy::{LONGEST_PATIENCE, patience},
     policy::{Policy, Trigger},
     signal::{Mono, Now},
     snapshot::{PolicySnapshot, Target},
 };
 
-pub use diagnosis::{Case, SharedFault, diagnose};
 pub use id::{TOGETHER, make_id};
-pub use neighbours::Neighbour;
-pub use pages::{Handling, Obstacle, Page, SharedPage};
+pub use pages::{Page, SharedPage};
+pub use repairs::Handling;
 pub use replica::Outage;
+pub use review::{Due, Incidents, Review};
 pub use shared::{Extent, POLICY_PAGE, SharedOutage, find_start_of_shared_outage};
 
 const MINUTE: u64 = 60_000;
-/// The longest [`patience`].
-pub const LONGEST_PATIENCE: u64 = 10 * MINUTE;
 /// The Kubernetes node or the workload of a replica is read when it has not worked for this long.
 const LOOK_UP_AFTER: u64 = MINUTE / 2;
 /// For how long a replica without a pod is remembered if its workload cannot be read, and the same after a repair.
 const ABSENT_FOR: u64 = 2 * MINUTE;
 const ABSENT_AFTER_REPAIR_FOR: u64 = 60 * MINUTE;
-
-/// For how long a replica may be without work and without a repair before a person is paged (milliseconds).
-pub const fn patience(role: Role) -> u64 {
-    match role {
-        Role::Validator => 2 * MINUTE,
-        Role::Signer => 3 * MINUTE,
-        Role::FullNode | Role::Sentry | Role::Relayer | Role::Oracle => LONGEST_PATIENCE,
-    }
-}
 
 /// The outages of one policy.
 #[derive(Clone, Debug, Default, PartialEq, serde::Serialize, serde::Deserialize)]
@@ -62,10 +53,11 @@ pub struct Outages {
     /// Every replica, so that one without a pod is noticed.
     replicas: BTreeMap<String, Option<Box<Outage>>>,
     /// By the end of their keys.
-    shared_pages: BTreeMap<String, SharedPage>,
+    pub shared_pages: BTreeMap<String, SharedPage>,
     shared: Option<SharedOutage>,
+    /// By the name of another policy: its nodes that fail like those of this one, if they are many.
     #[serde(skip)]
-    neighbours: Vec<Neighbour>,
+    pub alike_elsewhere: BTreeMap<String, usize>,
     #[serde(skip)]
     standbys: BTreeSet<String>,
     /// Since when no target works.
@@ -113,9 +105,6 @@ pub struct Observations {
     pub lost_machines: BTreeMap<String, String>,
     /// For replicas without a pod: whether their workload wants one, if that is known.
     pub wanted: BTreeMap<String, bool>,
-    /// By pod.
-    pub of_other_policies: BTreeMap<String, OtherIncident>,
-    pub neighbours: Vec<Neighbour>,
 }
 
 impl Observations {
@@ -149,16 +138,6 @@ impl Observations {
     }
 }
 
-/// The incident that another policy has on the same pod.
-#[derive(Clone, Debug, Default)]
-pub struct OtherIncident {
-    pub id: String,
-    /// Whether the sinks of this policy have its page.
-    pub is_paged: bool,
-    /// Whether they get it unless a step helps, with a cause other than its partner.
-    pub will_be_paged: bool,
-}
-
 impl Outages {
     fn all_mut(&mut self) -> impl Iterator<Item = &mut Outage> {
         self.replicas.values_mut().filter_map(Option::as_deref_mut)
@@ -174,7 +153,7 @@ impl Outages {
     }
 
     /// The ids of the incidents whose last outage has ended, without a page, since the last call.
-    pub fn take_ended_incidents(&mut self) -> BTreeSet<String> {
+    fn take_ended_incidents(&mut self) -> BTreeSet<String> {
         let mut ended = std::mem::take(&mut self.unpaged);
         for (_, outage) in self.all() {
             ended.remove(&outage.incident);
@@ -199,10 +178,6 @@ impl Outages {
         self.had_pods
     }
 
-    pub const fn observed_at(&self) -> Mono {
-        self.observed_at
-    }
-
     /// The Kubernetes nodes for [`Observations::lost_machines`], and the replicas for [`Observations::wanted`].
     pub fn open_questions(&self, now: Mono) -> (BTreeSet<String>, Vec<String>) {
         let lasting = || self.all().filter(|(_, outage)| outage.in_state(now) >= LOOK_UP_AFTER);
@@ -216,6 +191,16 @@ impl Outages {
 
     /// Notes which replicas work, and gives each target that does not its [`OutageFacts`].
     pub fn observe(&mut self, snapshot: &mut PolicySnapshot, seen: &Observations, now: Now) {
+        self.observe_beside(&[], snapshot, seen, now);
+    }
+
+    fn observe_beside(
+        &mut self,
+        others: &[review::Other<'_>],
+        snapshot: &mut PolicySnapshot,
+        seen: &Observations,
+        now: Now,
+    ) {
         let policy = &*std::sync::Arc::clone(&snapshot.policy);
         // No pod returns to its Services while the API server cannot be written.
         let serves = |target: &&Target| works(policy, target) && target.live.pod.place() != Place::Out;
@@ -241,7 +226,7 @@ impl Outages {
             self.all().filter(|(_, outage)| !outage.is_paged()).map(|(_, outage)| outage.incident.clone());
         self.unpaged.extend(unpaged.collect::<Vec<_>>());
         let shared_fault = SharedFault::find(snapshot, now);
-        let difference = diagnosis::Difference::find(snapshot, now.mono);
+        let difference = Difference::find(snapshot, now.mono);
         let mut chosen = representatives(policy, &snapshot.targets);
         let replaced: BTreeSet<_> = chosen
             .iter()
@@ -301,8 +286,8 @@ impl Outages {
             }
         }
         self.failing = self.all().filter(|(_, outage)| !outage.recovers()).count();
-        self.assign_ids(policy, seen, now);
-        self.note_cover(seen, now.mono);
+        self.assign_ids(policy, others, now);
+        self.note_cover(policy, others, now.mono);
         self.shared = self.shared_outage(snapshot, working, now.mono);
         self.follow_shared_pages(policy, now.mono);
         for target in &mut snapshot.targets {

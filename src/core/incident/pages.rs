@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{policy::Role, reported::Cause};
 
-use super::{Extent, LONGEST_PATIENCE, MINUTE, Observations, Outage, Outages, patience, replica::RECOVERY};
+use super::{Extent, Handling, LONGEST_PATIENCE, MINUTE, Outage, Outages, patience, replica::RECOVERY};
 use crate::{
     cause::Diagnosis,
     facts::{OutageFacts, PodFacts, TargetFacts},
@@ -33,7 +33,7 @@ pub enum Page {
     /// Only a notice: it makes progress, and another pod does its work.
     Notice,
     Own,
-    /// The remediation of this name has asked for it, and says where it goes.
+    /// That of the remediation of this name, which has a key and sinks of its own.
     OfStep(String),
     /// One with other replicas, by the end of its key.
     Shared(String),
@@ -43,30 +43,6 @@ impl Page {
     pub fn shared_key(&self) -> Option<&str> {
         if let Self::Shared(key) = self { Some(key) } else { None }
     }
-}
-
-/// What is being done about a replica.
-#[derive(Clone, Copy, Debug)]
-pub enum Handling {
-    /// A step is under way.
-    Repairing,
-    /// A restart has been verified for longer than any outage may last.
-    Verifying,
-    /// It is the standby to which a step has just moved the work.
-    TakingOver,
-    /// A remediation asks a person about it, or is about to send a page.
-    Alerted,
-    Blocked(Obstacle),
-    Nothing,
-}
-
-/// What blocks a step.
-#[derive(Clone, Copy, Debug)]
-pub struct Obstacle {
-    /// `None` if it may end at any moment.
-    pub lasts_until: Option<Mono>,
-    /// The time without work (milliseconds) after which the policy wants a page about it.
-    pub pages_after: Option<u64>,
 }
 
 /// A page about several replicas.
@@ -127,35 +103,9 @@ impl Outage {
 }
 
 impl Outages {
-    /// By the end of their keys.
-    pub const fn shared_pages(&self) -> &BTreeMap<String, SharedPage> {
-        &self.shared_pages
-    }
-
     /// Whether the alert of the network says all that is known of a target.
     pub(super) fn chain_covers(&self, diagnosis: &Diagnosis) -> bool {
         covers(self.chain_alert, diagnosis)
-    }
-
-    /// For [`super::OtherIncident::will_be_paged`].
-    pub fn will_page(&self, outage: &Outage) -> bool {
-        self.pages && !outage.progresses && outage.current.cause != Cause::Partner
-    }
-
-    /// Another policy may page between [`Self::observe`] and [`Self::review`], so a caller may repeat this.
-    pub fn note_cover(&mut self, seen: &Observations, now: Mono) {
-        self.note_neighbours(&seen.neighbours);
-        for outage in self.replicas.values_mut().flatten() {
-            if covers(seen.chain_alert.or(self.chain_alert), &outage.current)
-                || (self.working > self.failing
-                    && self.neighbours.iter().any(|neighbour| neighbour.covers(outage)))
-                || seen.of_other_policies.get(&outage.pod).is_some_and(|other| {
-                    other.is_paged || (other.will_be_paged && outage.current.cause == Cause::Partner)
-                })
-            {
-                outage.covered_at = Some(now);
-            }
-        }
     }
 
     /// Lets replicas join the page about their policy or their incident, and ends the pages that none has any more.
@@ -216,7 +166,7 @@ impl Outages {
 
     /// Whether another replica would be paged for the same reason.
     fn has_companion(&self, outage: &Outage, now: Mono) -> bool {
-        self.has_neighbour(outage)
+        outage.is_one_of_many
             || self.all().any(|(_, other)| {
                 other.may_share_page(now) && other.group() == outage.group() && !std::ptr::eq(other, outage)
             })
@@ -258,6 +208,7 @@ impl Outages {
         for (replica, outage) in &mut self.replicas {
             let Some(outage) = outage else { continue };
             let (target, handling) = (targets.get(replica.as_str()).copied(), handling(replica));
+            outage.handling = handling;
             outage.was_repaired |=
                 outage.absent_since.is_some() && matches!(handling, Handling::Repairing | Handling::Verifying);
 
@@ -304,22 +255,6 @@ impl Outages {
         next
     }
 
-    /// Gives an outage the page that a remediation asks for, unless it has one.
-    pub fn request_page(&mut self, replica: &str, remediation: &str) {
-        if let Some(Some(outage)) = self.replicas.get_mut(replica)
-            && !outage.is_paged()
-        {
-            outage.page = Page::OfStep(remediation.into());
-        }
-    }
-
-    /// A page outlasts the remediation that asked for it.
-    pub fn take_over_pages(&mut self, is_deleted: impl Fn(&str) -> bool) {
-        for outage in self.all_mut().filter(|of| matches!(&of.page, Page::OfStep(name) if is_deleted(name))) {
-            outage.page = Page::Own;
-        }
-    }
-
     fn page(&mut self, policy: &Policy, replica: &str, now: Mono) {
         let is_shared = policy.pages()
             && self.of(replica).is_some_and(|outage| !outage.is_paged() && self.has_companion(outage, now));
@@ -333,6 +268,6 @@ impl Outages {
     }
 }
 
-fn covers(chain_alert: Option<Cause>, diagnosis: &Diagnosis) -> bool {
+pub(super) fn covers(chain_alert: Option<Cause>, diagnosis: &Diagnosis) -> bool {
     chain_alert.is_some_and(|cause| cause == diagnosis.cause || !diagnosis.lasting)
 }

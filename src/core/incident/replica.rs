@@ -2,15 +2,12 @@
 
 use mainstay_resources::policy::Role;
 
-use super::{
-    MINUTE, Page,
-    diagnosis::{find_crash_loop, has_not_recovered_from_exit},
-};
+use super::{Handling, MINUTE, Page};
 use crate::{
     cause::{Cause, Diagnosis, Effect},
+    diagnosis::{Case, find_crash_loop, has_not_recovered_from_exit},
     facts::{Start, SyncFacts},
     health::PAUSE,
-    incident::Case,
     pod::Place,
     signal::{HeadHistory, Mono, Progress},
 };
@@ -49,6 +46,13 @@ pub struct Outage {
     /// Whether it is a full node to which Services still send the requests of clients.
     pub gets_requests: bool,
     pub page: Page,
+    /// As of the last review.
+    #[serde(skip)]
+    pub handling: Handling,
+    /// Whether many nodes of other policies fail like it.
+    #[serde_with(skip_apply)]
+    #[serde(skip)]
+    pub(super) is_one_of_many: bool,
     /// When an alert of its network, or of another policy on its pod, last covered it.
     pub(super) covered_at: Option<Mono>,
     pub(super) state: State,
@@ -103,6 +107,8 @@ impl Outage {
             since,
             fault_since: since,
             page: Page::NotDue,
+            handling: Handling::Nothing,
+            is_one_of_many: false,
             covered_at: None,
             pod: pod.to_owned(),
             current: diagnosis.clone(),

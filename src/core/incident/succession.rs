@@ -31,7 +31,7 @@ impl Outages {
             shared_pages: self.shared_pages.clone(),
             shared: self.shared.clone(),
             recurring: self.recurring.clone(),
-            neighbours: Vec::new(),
+            alike_elsewhere: [].into(),
             standbys: [].into(),
             unpaged: [].into(),
             ..*self

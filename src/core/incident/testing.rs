@@ -2,7 +2,10 @@
 
 use std::sync::Arc;
 
-use mainstay_resources::Family;
+use mainstay_resources::{
+    Family,
+    policy::{NodeHealthPolicyStatus, PolicyState},
+};
 use serde_json::{Value as Json, json};
 
 use super::{Handling, Outage, Outages, Page};
@@ -124,8 +127,7 @@ impl Bench {
 
     fn poll(&mut self, answer: impl Fn(usize, u64) -> Answer) {
         let (now, height) = (self.now().mono, self.height);
-        let pods: Vec<_> = self.pods.iter().cloned().map(Arc::new).collect();
-        self.fleet.sync(vec![self.network.clone()], vec![self.policy.clone()], &pods, now, now);
+        let pods = self.sync();
         let poll = |reachable: Result<u64, Unknown>, head: Result<u64, Unknown>| {
             let values = [(Signal::Reachable, reachable), (Signal::Head, head)];
             let values = values.map(|(signal, value)| (signal, value.map(Value::Whole))).into();
@@ -176,10 +178,40 @@ impl Bench {
         self.snapshot = Some(snapshot);
     }
 
+    /// What the process would store now.
+    pub fn store(&self) -> PolicyState {
+        let mut state = self.fleet.find_state(&Key::of(&self.policy), self.now().mono).unwrap();
+        state.outages = self.outages.shorten();
+        state.write(self.now())
+    }
+
+    /// Replaces the process by one that has only the status.
+    pub fn restart(&mut self) {
+        let status = NodeHealthPolicyStatus { state: Some(self.store()), ..NodeHealthPolicyStatus::default() };
+        let (key, now) = (Key::of(&self.policy), self.now());
+        self.fleet = Fleet::default();
+        self.sync();
+        self.fleet.resume_policy(&key, &status, now);
+        self.outages = self.fleet.resume_outages(&key, &status, now).unwrap();
+    }
+
+    fn sync(&mut self) -> Vec<Arc<PodView>> {
+        let (pods, now): (Vec<_>, _) = (self.pods.iter().cloned().map(Arc::new).collect(), self.now().mono);
+        self.fleet.sync(vec![self.network.clone()], vec![self.policy.clone()], &pods, now, now);
+        pods
+    }
+
+    /// The last change of the release of `node-0`.
+    pub fn describe_last_change(&self) -> Option<(String, Mono)> {
+        self.fleet
+            .member(&Key::of(&self.policy), &self.pods[0].uid, self.now())?
+            .describe_last_change(&self.policy, self.now().mono)
+    }
+
     /// The active pages, about single replicas and about the policy.
     pub fn count_pages(&self) -> usize {
         let own = self.outages.all().filter(|(_, outage)| outage.page == Page::Own);
-        own.count() + self.outages.shared_pages().len()
+        own.count() + self.outages.shared_pages.len()
     }
 
     pub fn outage(&self) -> &Outage {

@@ -5,10 +5,18 @@ use mainstay_resources::reported::Cause;
 use super::{Guard, Refusal};
 use crate::{
     facts::{Blocked, TargetFacts},
-    incident::Obstacle,
     policy::Policy,
     signal::Mono,
 };
+
+/// What blocks a step.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Obstacle {
+    /// `None` if it may end at any moment.
+    pub lasts_until: Option<Mono>,
+    /// The time without work (milliseconds) after which the policy wants a page about it.
+    pub pages_after: Option<u64>,
+}
 
 impl Refusal {
     pub fn to_obstacle(&self, policy: &Policy, target: &TargetFacts) -> Obstacle {

@@ -1,7 +1,7 @@
 //! What is left of the escalation for a target. For display only.
 
 use super::{Facts, Guard, Step, all, current_record, ledger, next_steps};
-use crate::{facts::Blocked, signal::Mono};
+use crate::{facts::Blocked, plan::Decision, signal::Mono, snapshot::Target};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outlook {
@@ -50,4 +50,17 @@ impl Outlook {
             blocked: escalation.repairs().filter(|step| !is_done(step)).filter_map(find_reason).collect(),
         }
     }
+}
+
+/// One target and the decision about it.
+#[derive(Debug)]
+pub struct Decided<'a> {
+    pub target: &'a Target,
+    pub decision: Decision,
+    /// For a target that does not work.
+    pub outlook: Option<Outlook>,
+    /// Whether its slot has a running remediation.
+    pub acting: bool,
+    /// Whether that remediation waits for approval.
+    pub asked: bool,
 }

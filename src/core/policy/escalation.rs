@@ -282,3 +282,15 @@ fn backoff(written: Option<&Backoff>, base: (u32, u64), place: &str) -> Result<(
     let factor = count(written.map(|backoff| backoff.factor), base.0, 1, place)?;
     Ok((factor, written.map_or(base.1, |backoff| backoff.max.as_millis())))
 }
+
+/// The longest [`patience`].
+pub const LONGEST_PATIENCE: u64 = 10 * 60_000;
+
+/// For how long a replica may be without work and without a repair before a person is paged (milliseconds).
+pub const fn patience(role: Role) -> u64 {
+    match role {
+        Role::Validator => 2 * 60_000,
+        Role::Signer => 3 * 60_000,
+        Role::FullNode | Role::Sentry | Role::Relayer | Role::Oracle => LONGEST_PATIENCE,
+    }
+}

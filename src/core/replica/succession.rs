@@ -103,6 +103,7 @@ impl Replica {
             || !self.crashes.is_empty()
             || !self.past.memory_kills.is_empty()
             || self.find_good_image(policy, now).is_some()
+            || self.describe_last_change(policy, now).is_some()
     }
 
     /// Whether its failures add up, and do not call for a step yet. The next process would lack each that is not stored.

@@ -1,6 +1,8 @@
 //! PURE. Stores the replicas and the outages of a policy in its status, and loads them in the next process: once, and only here.
 
 mod migrate;
+#[cfg(test)]
+mod tests;
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -13,7 +13,7 @@ use mainstay_analysis::foresight::Foresight;
 use mainstay_core::{
     facts::Live,
     fleet::Fleet,
-    incident::Outages,
+    incident::Incidents,
     plan::{OwnFacts, Step},
     pod::PodView,
     policy::Policy,
@@ -209,7 +209,7 @@ pub struct Known {
     /// By network.
     pub(super) external: Mutex<BTreeMap<String, External>>,
     /// By policy, with its uid.
-    pub(super) outages: Mutex<BTreeMap<Key, (String, Outages)>>,
+    pub(super) incidents: Mutex<Incidents>,
     pub(super) found_ports: Mutex<FoundPorts>,
     /// By the uid of a policy or a failover group: the chain's evidence against its keys, and when that was found.
     pub(super) evidence: Mutex<BTreeMap<String, (String, Mono)>>,

@@ -4,6 +4,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use mainstay_core::{
     facts::{Blocked, Live, PeerView},
+    incident::Incidents,
     plan::{
         self, Decision, DecisionContext, Guard, Hours, Outlook, Proposal, Refusal, Step, propose,
         steps::{About, acted_at},
@@ -36,12 +37,12 @@ const NO_LEADER: &str = "no replica of Mainstay can renew the leader lease: chec
 /// Reconciles one policy. Returns after how long to do so again (milliseconds).
 pub async fn reconcile(ctx: Arc<Context>, key: Key) -> Option<u64> {
     if !ctx.alerts() {
-        ctx.known.outages.lock().clear();
+        *ctx.known.incidents.lock() = Incidents::default();
         return None;
     }
     let now = ctx.now();
     let Some(object) = ctx.stores.policies.get(&key.namespace, &key.name) else {
-        ctx.known.outages.lock().remove(&key);
+        ctx.known.incidents.lock().forget(&key);
         ctx.known.service_obstacles.forget_policy(&key);
         ctx.known.dependent_services.forget_policy(&key);
         ctx.known.eviction_obstacles.forget_policy(&key);
@@ -122,8 +123,8 @@ fn promote_awaited_rotations(
 
 /// Whether it has outages, and all are too young for an alert. Their report can then wait for the steps of others.
 fn has_just_failed(ctx: &Context, key: &Key, now: Mono) -> bool {
-    let all = ctx.known.outages.lock();
-    let began = all.get(key).and_then(|(_, outages)| outages.all().map(|(_, outage)| outage.since).min());
+    let began =
+        ctx.known.incidents.lock().of(key).and_then(|outages| outages.all().map(|(_, outage)| outage.since).min());
     began.is_some_and(|at| now.since(at) < TICK)
 }
 

@@ -1,6 +1,6 @@
 //! Alerts that outlive the process that sent them: the next leader inherits them, and an uninstall ends them.
 //!
-//! A leader derives most alerts again from the objects. It cannot do so for an object that was deleted before it led.
+//! Their list is the only record of what the sinks have. A leader finds again which alerts should be open, and ends the others.
 
 use std::{
     collections::BTreeMap,
@@ -111,7 +111,7 @@ impl Notifier {
         let mut standing = self.standing.lock();
         for alert in alerts {
             let key = alert.notice.dedupe_key.clone();
-            if !self.ended.lock().contains_key(&key) {
+            if !self.ended.lock().remove(&key) {
                 self.handover.inherited.lock().insert(key.clone(), (alert, Instant::now()));
             }
             if let Some(ActiveAlert { owner, sinks, notice, .. }) = standing.remove(&key) {
@@ -162,8 +162,9 @@ impl Notifier {
 
     /// Resolves such a page, of this process or an earlier one, once.
     pub fn resolve_lasting(&self, page: Alert, at: Timestamp) {
-        let owner = page.notice.dedupe_key.clone();
-        self.sync(&owner, Vec::new(), vec![page], |_| false, at);
+        if self.ended.lock().insert(page.notice.dedupe_key.clone()) {
+            self.end_of_another(&self.permitted(&page.sinks, &page.notice), page.notice.bounded(), at);
+        }
     }
 
     /// Sends the end of an alert that another process has sent.

@@ -6,7 +6,7 @@
 //! key. A hanging sink does not delay the others.
 
 use std::{
-    collections::{BTreeMap, btree_map},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
     time::Duration,
 };
@@ -110,8 +110,8 @@ pub struct Notifier {
     /// Their configuration, which selects the notices that each gets.
     selections: Arc<BTreeMap<String, NamedSink>>,
     standing: Arc<Mutex<BTreeMap<String, ActiveAlert>>>,
-    /// Alerts that this process has ended, with their owners: an outdated cache may still show them as active.
-    ended: Arc<Mutex<BTreeMap<String, String>>>,
+    /// The keys of alerts that this process has ended, and that the list of a former leader or a mark on a group may still have.
+    ended: Arc<Mutex<BTreeSet<String>>>,
     handover: Arc<handover::Handover>,
     metrics: Metrics,
     environment: Environment,
@@ -234,44 +234,17 @@ impl Notifier {
         }
     }
 
-    /// Sets the active alerts of `owner` to `firing`. All others end, unless `keep` returns true for the key.
-    /// `over` are ended alerts that another process may have sent.
-    pub fn sync(
-        &self,
-        owner: &str,
-        firing: Vec<Alert>,
-        over: Vec<Alert>,
-        keep: impl Fn(&str) -> bool,
-        at: Timestamp,
-    ) {
+    /// Sets the active alerts of `owner` to `firing`, and sends the difference. All others end, unless `keep` returns true for the key.
+    /// Those of a former leader first get some time to be found again.
+    pub fn sync(&self, owner: &str, firing: Vec<Alert>, keep: impl Fn(&str) -> bool, at: Timestamp) {
         let mut standing = self.standing.lock();
-        let ended = standing.iter().filter(|(key, known)| {
-            known.owner == owner && !keep(key) && !firing.iter().any(|alert| alert.notice.dedupe_key == **key)
-        });
-        let ended: Vec<_> = ended.map(|(key, _)| key.clone()).collect();
-        // The list of the former leader may still have what has been ended here.
-        if !self.awaits_inheritance() {
-            self.ended
-                .lock()
-                .retain(|key, of| of != owner || over.iter().any(|alert| alert.notice.dedupe_key == *key));
-        }
-        for Alert { sinks, notice } in over {
-            let goes_on = firing.iter().any(|alert| alert.notice.dedupe_key == notice.dedupe_key);
-            if goes_on || keep(&notice.dedupe_key) || standing.contains_key(&notice.dedupe_key) {
-                continue;
-            }
-            if let btree_map::Entry::Vacant(new) = self.ended.lock().entry(notice.dedupe_key.clone()) {
-                new.insert(owner.to_owned());
-                // The former leader has stored whether it could wait, and so which sinks have it.
-                let inherited = self.handover.inherited.lock().remove(&notice.dedupe_key);
-                let sinks = inherited.map_or_else(|| self.permitted(&sinks, &notice), |(alert, _)| alert.sinks);
-                self.end_of_another(&sinks, notice.bounded(), at);
-            }
-        }
-        for key in ended {
-            if let Some(ended) = standing.remove(&key) {
-                self.close(&ended, &ended.sinks, at);
-                self.ended.lock().insert(key, owner.to_owned());
+        let firing_keys: BTreeSet<_> = firing.iter().map(|alert| &alert.notice.dedupe_key).collect();
+        for (key, ended) in
+            standing.extract_if(.., |key, known| known.owner == owner && !keep(key) && !firing_keys.contains(key))
+        {
+            self.close(&ended, &ended.sinks, at);
+            if self.awaits_inheritance() {
+                self.ended.lock().insert(key);
             }
         }
         for alert in firing {
@@ -282,11 +255,15 @@ impl Notifier {
         });
     }
 
+    /// Ends the alerts of a former leader that `owner` has not reported again, because it knows all that the former leader knew.
+    pub fn end_unconfirmed(&self, owner: &str, keep: impl Fn(&str) -> bool, at: Timestamp) {
+        self.end_inherited(at, |alert, _| alert.owner == owner && !keep(&alert.notice.dedupe_key));
+    }
+
     /// Ends all alerts of `owner`, which no longer exists.
     pub fn end_all(&self, owner: &str, at: Timestamp) {
-        self.sync(owner, Vec::new(), Vec::new(), |_| false, at);
-        self.end_inherited(at, |alert, _| alert.owner == owner);
-        self.ended.lock().retain(|_, of| of != owner);
+        self.sync(owner, Vec::new(), |_| false, at);
+        self.end_unconfirmed(owner, |_| false, at);
     }
 
     /// Stops repeating alerts without ending them, because another replica leads and handles them.

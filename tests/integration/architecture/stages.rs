@@ -5,7 +5,7 @@ use super::source::Source;
 #[rustfmt::skip]
 const STAGES: &[&str] = &[
     "encoding", "signal", "decode", "yaml", "client", "policy", "governance", "pod", "chain", "health", "cause", "facts",
-    "journal", "replica", "keys", "fleet", "snapshot", "plan", "incident", "remediation", "limitations", "state", "views", "fleet_tests", "lib", "build",
+    "journal", "replica", "keys", "fleet", "snapshot", "diagnosis", "plan", "incident", "remediation", "limitations", "state", "views", "fleet_tests", "lib", "build",
 ];
 
 pub fn imports(source: &Source) -> Vec<String> {

@@ -6,14 +6,21 @@ use k8s_openapi::api::core::v1::ConfigMap;
 use kube::{Client, client::Body, core::cel::apply_defaults};
 use mainstay_analysis::foresight::Foresight;
 use mainstay_apiserver::Definition;
-use mainstay_core::{facts::Stop, policy::Key};
+use mainstay_core::{
+    facts::Stop,
+    fleet::{Fleet, testing},
+    incident::Page,
+    policy::Key,
+    signal::{Mono, Now, Server},
+};
 use mainstay_operator::{
     cluster::{StopRef, read_stop},
     leader::{Timing, campaign},
     notify::StoredAlert,
 };
 use mainstay_resources::{
-    Duration, MAINSTAY, Network, NetworkLedger, ResyncOrder, ResyncReport, SigningIdentityStatus, crds,
+    Duration, Family, MAINSTAY, Network, NetworkLedger, ResyncOrder, ResyncReport, SigningIdentityStatus, crds,
+    policy::NodeHealthPolicyStatus,
 };
 use mainstay_signer::{
     keymanager::export::Exports,
@@ -429,4 +436,42 @@ async fn lease_of_every_release_is_taken_over_only_after_its_duration() {
         assert_eq!(written["spec"]["leaseTransitions"], number("leaseTransitions") + 1);
         assert_eq!(written["metadata"], lease["metadata"]);
     }
+}
+
+#[test]
+fn outages_keep_their_incidents_and_pages_and_replicas_their_failures() {
+    let (mut pages, mut failures) = (0, 0);
+    for object in SINCE_THIRD.iter().flat_map(|version| kept(version, "nodehealthpolicies")) {
+        let Ok(status) = serde_json::from_value::<NodeHealthPolicyStatus>(object["status"].clone()) else {
+            continue;
+        };
+        let history = &object["status"]["history"];
+        let now = Now { server: Server(history["writtenAt"].as_i64().unwrap_or(0)), ..Now::of(Mono(1 << 40)) };
+        let (mut fleet, policy) = (Fleet::default(), testing::policy("p", Family::CometBFT, &json!({})));
+        let key = Key::of(&policy);
+        fleet.sync(vec![testing::network("net", "CometBFT", &["n"])], vec![policy], &[], now.mono, now.mono);
+        let outages = fleet.resume_outages(&key, &status, now).unwrap_or_default();
+        for listed in &status.outages {
+            let outage = outages.of(&listed.replica).unwrap_or_else(|| panic!("{listed:?}"));
+            assert_eq!((&outage.incident, &outage.pod), (&listed.incident, &listed.pod));
+            assert_eq!(outage.page.shared_key().unwrap_or_default(), listed.shared_page);
+            assert_eq!(outage.page == Page::Own, listed.alert == "page", "{listed:?}");
+            pages += usize::from(outage.is_paged());
+        }
+        fleet.resume_policy(&key, &status, now);
+        let state: Value =
+            serde_json::from_str(&fleet.find_state(&key, now.mono).unwrap().write(now).data).unwrap();
+        for old in history["replicas"].as_array().into_iter().flatten() {
+            let new =
+                state["replicas"].as_array().unwrap().iter().find(|of| of["name"] == old["replica"]).unwrap();
+            assert_eq!(new["past"]["work"]["since"], old["work"][0], "{old}");
+            assert_eq!(
+                new["past"]["meters"][0].is_array(),
+                old["losses"].is_array() || old["pod"]["breaches"].is_array(),
+                "{old}"
+            );
+            failures += usize::from(old["losses"].is_array());
+        }
+    }
+    assert!(pages >= 6 && failures >= 10, "{pages} pages, {failures} failures");
 }

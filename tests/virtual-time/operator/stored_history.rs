@@ -18,8 +18,8 @@ fn list_states(scenario: &Scenario) -> Vec<String> {
 async fn replace_leader(scenario: &mut Scenario, as_of_0_3_0: bool) {
     scenario.operators.last().expect("an operator").kill();
     if as_of_0_3_0 {
-        scenario.patch(STATUS, &json!({"status": {"history": null}})).await;
-        assert_eq!(scenario.get("nodehealthpolicies", FULL_NODES)["status"]["history"], Value::Null);
+        scenario.patch(STATUS, &json!({"status": {"state": null}})).await;
+        assert_eq!(scenario.get("nodehealthpolicies", FULL_NODES)["status"]["state"], Value::Null);
     }
     scenario.start_operator();
 }

@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use super::Step;
 use crate::{
     cause::Diagnosis,
+    diagnosis::{Case, diagnose},
     facts::{CronJobFacts, GroupFacts, Live, Plan},
     fleet::{Member, Scope},
-    incident::{Case, diagnose},
     plan::{Check, Facts, Guard},
     policy::{Escalation, Policy},
     signal::Now,

@@ -1,8 +1,8 @@
 //! Alerts about a failover group: what an operator has to know or do, for as long as it lasts.
 
 use mainstay_core::{
-    incident::patience,
     pod::PodView,
+    policy::patience,
     signal::{Mono, Now},
 };
 use mainstay_resources::reported::{AlertLabel, FailoverAlertKind};
@@ -117,13 +117,7 @@ pub fn update(
             sinks: of.ctx.choose_sinks(&group.metadata, &group.spec.notify),
             notice: Notice { title: after(&who, &notice.title), ..notice.clone() },
         };
-        of.ctx.notifier.sync(
-            &owner(key),
-            notices.iter().map(alert).collect(),
-            Vec::new(),
-            |_| false,
-            now.wall.timestamp(),
-        );
+        of.ctx.notifier.sync(&owner(key), notices.iter().map(alert).collect(), |_| false, now.wall.timestamp());
     };
     if of.ctx.leads() {
         // The end of an alert is sent with its last title, which must not name the signer from before.
@@ -171,7 +165,7 @@ pub fn update_without_leader(of: &Controller, key: &Key, silent_since: Option<Mo
     let sinks = ctx.choose_sinks(&group.metadata, &group.spec.notify);
     let firing = notices.into_iter().map(|notice| Alert { sinks: sinks.clone(), notice }).collect();
     let goes_on = |key: &str| silent_since.is_some() || find_kind(key) != alert.kind.name();
-    ctx.notifier.sync(&owner(key), firing, Vec::new(), goes_on, now.wall.timestamp());
+    ctx.notifier.sync(&owner(key), firing, goes_on, now.wall.timestamp());
     Some(WITHOUT_LEADER)
 }
 
@@ -180,9 +174,11 @@ pub fn is_noticed_by_policy(ctx: &Context, group: &FailoverGroup, signer: &PodVi
     if group.spec.handover.gate.is_none() {
         return !ctx.fleet().watching(&signer.uid).is_empty();
     }
-    let all = ctx.known.outages.lock();
-    let here = all.iter().filter(|(policy, _)| policy.namespace == signer.namespace);
-    here.flat_map(|(_, (_, outages))| outages.all()).any(|(_, outage)| outage.pod == signer.name && outage.fails())
+    ctx.known
+        .incidents
+        .lock()
+        .list_outages(&signer.namespace)
+        .any(|outage| outage.pod == signer.name && outage.fails())
 }
 
 fn find_kind(key: &str) -> &str {

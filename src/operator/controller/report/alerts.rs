@@ -1,21 +1,14 @@
 //! The alerts of conditions, and the update of all alerts of a policy. Every leader finds the same alerts under the same keys.
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
-use mainstay_core::{signal::Now, snapshot::PolicySnapshot};
-use mainstay_resources::{
-    ALERT_ENDED, NodeRemediation,
-    reported::{AlertLabel, Cause, ConditionReason, ConditionType},
-};
+use mainstay_core::signal::Now;
+use mainstay_resources::reported::{AlertLabel, Cause, ConditionReason, ConditionType};
 
-use super::step_alerts;
 use crate::{
-    cluster::{clients::Skew, journal},
+    cluster::clients::Skew,
     controller::context::Context,
     notify::{Alert, Notice, Severity},
 };
@@ -41,44 +34,34 @@ pub(super) struct Subject {
 }
 
 impl Subject {
-    /// The alerts that are active by the conditions `next`, and those that were active by `known` and no longer are.
+    /// The alerts that these conditions call for.
     pub(super) fn alerts(
         &self,
         definitions: &[ConditionAlert<'_>],
-        next: &[Condition],
-        known: &[Condition],
+        conditions: &[Condition],
         now: Now,
-    ) -> (Vec<Alert>, Vec<Alert>) {
-        let (mut firing, mut over) = (Vec::new(), Vec::new());
-        for definition in definitions {
-            let stands = |conditions: &[Condition]| {
-                let found = definition.kind.find_true(conditions)?;
-                let since = found.last_transition_time.0;
-                (now.wall.0 - since.as_millisecond() >= definition.after).then(|| {
-                    // As a standby, a member that does not sign looks healthy, and has no page of its own.
-                    let (severity, cause) = if found.reason == ConditionReason::NotSigning.name() {
-                        (Severity::Page, Some(Cause::BadRelease))
-                    } else {
-                        (definition.severity, definition.cause)
-                    };
-                    let mut alert = self.notice(
-                        definition.key.name(),
-                        (severity, definition.title),
-                        found.message.clone(),
-                        since,
-                        cause,
-                    );
-                    alert.notice.can_wait = definition.kind == ConditionType::Recurring;
-                    alert
-                })
+    ) -> Vec<Alert> {
+        let find_alert = |definition: &ConditionAlert<'_>| {
+            let found = definition.kind.find_true(conditions)?;
+            let since = Some(found.last_transition_time.0)
+                .filter(|at| now.wall.0 - at.as_millisecond() >= definition.after)?;
+            // As a standby, a member that does not sign looks healthy, and has no page of its own.
+            let (severity, cause) = if found.reason == ConditionReason::NotSigning.name() {
+                (Severity::Page, Some(Cause::BadRelease))
+            } else {
+                (definition.severity, definition.cause)
             };
-            match (stands(next), stands(known)) {
-                (Some(alert), _) => firing.push(alert),
-                (None, Some(alert)) => over.push(alert),
-                (None, None) => {}
-            }
-        }
-        (firing, over)
+            let mut alert = self.notice(
+                definition.key.name(),
+                (severity, definition.title),
+                found.message.clone(),
+                since,
+                cause,
+            );
+            alert.notice.can_wait = definition.kind == ConditionType::Recurring;
+            Some(alert)
+        };
+        definitions.iter().filter_map(find_alert).collect()
     }
 
     pub(super) fn key(&self, last_part: &str) -> String {
@@ -106,42 +89,19 @@ impl Subject {
     }
 }
 
-/// Updates the alerts of a policy.
-pub(super) async fn of_policy(
-    ctx: &Context,
-    snapshot: &PolicySnapshot,
-    journal: &[Arc<NodeRemediation>],
-    (firing, over): (Vec<Alert>, Vec<Alert>),
-    now: Now,
-) {
-    // Another replica may have taken the lease meanwhile; the alerts then belong to that one.
-    if !ctx.alerts() {
-        return;
-    }
-    let in_delivery: BTreeSet<_> = journal.iter().filter_map(|of| step_alerts::find_key_in_delivery(of)).collect();
-    let id = &snapshot.policy.id;
-    let keep = |key: &str| in_delivery.contains(key);
-    ctx.notifier.sync(&owner(&id.namespace, &id.name), firing, over, keep, now.wall.timestamp());
-    for object in
-        journal.iter().filter(|entry| ctx.leads() && step_alerts::has_ended_for_good(entry, snapshot, now))
-    {
-        // So that the next leader does not send it again.
-        if let Err(error) = journal::note_time(&ctx.clients.actuator, object, ALERT_ENDED, now.server).await {
-            tracing::warn!(remediation = object.metadata.name, %error, "could not record the end of an alert");
-        }
-    }
-}
-
-/// Updates the alerts of `owner`. `others`: whether alerts that are not among these go on.
+/// Sets the alerts of `owner`, unless another replica has taken that over. Those for which `keep` holds go on. `is_complete`:
+/// whether this process knows all that a former leader may have sent.
 pub(super) fn update(
     ctx: &Context,
     owner: &str,
-    (firing, over): (Vec<Alert>, Vec<Alert>),
-    others: bool,
-    now: Now,
+    firing: Vec<Alert>,
+    keep: impl Fn(&str) -> bool,
+    is_complete: bool,
 ) {
+    let now = ctx.now().wall.timestamp();
     if ctx.alerts() {
-        ctx.notifier.sync(owner, firing, over, |_| others, now.wall.timestamp());
+        ctx.notifier.sync(owner, firing, &keep, now);
+        ctx.notifier.end_unconfirmed(owner, |key| !is_complete || keep(key), now);
     }
 }
 
@@ -160,7 +120,7 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     };
     let alert = Alert { sinks: sinks.into_iter().collect(), notice };
     let firing = skew.is_any().then_some(alert).into_iter().collect();
-    ctx.notifier.sync("clocks", firing, Vec::new(), |_| false, now.wall.timestamp());
+    ctx.notifier.sync("clocks", firing, |_| false, now.wall.timestamp());
 }
 
 pub fn alert_labels<const N: usize>(labels: [(AlertLabel, String); N]) -> BTreeMap<String, String> {
@@ -182,7 +142,7 @@ mod tests {
     const MINUTE: i64 = 60_000;
 
     #[test]
-    fn condition_alert_starts_after_its_delay_and_ends_on_every_leader() {
+    fn condition_alert_starts_after_its_delay() {
         let condition = |status: &str| -> Condition {
             serde_json::from_value(json!({"type": "Conflict", "status": status, "reason": "Contested",
                 "message": "policy cosmos/other acts on the same pods", "lastTransitionTime": "1970-01-01T00:01:00Z"}))
@@ -200,13 +160,8 @@ mod tests {
         }];
         let at = |minutes: i64| Now { mono: Mono(0), wall: Wall(minutes * MINUTE), server: Server(0) };
         let (yes, no) = ([condition("True")], [condition("False")]);
-        let counts = |next: &[Condition], known: &[Condition], minutes| {
-            let (firing, over) = subject.alerts(&definitions, next, known, at(minutes));
-            (firing.len(), over.len())
-        };
-        assert_eq!(counts(&yes, &yes, 5), (0, 0));
-        assert_eq!(counts(&yes, &yes, 6), (1, 0));
-        assert_eq!(counts(&no, &yes, 7), (0, 1), "also if another process sent it");
-        assert_eq!(counts(&no, &no, 7), (0, 0));
+        let count =
+            |conditions: &[Condition], minutes| subject.alerts(&definitions, conditions, at(minutes)).len();
+        assert_eq!([count(&yes, 5), count(&yes, 6), count(&no, 7)], [0, 1, 0]);
     }
 }

@@ -14,19 +14,19 @@ use super::Decided;
 use crate::controller::context::Context;
 
 /// The incidents of one policy in one reconcile.
-pub(super) struct Incidents<'a> {
+pub(super) struct Accounts<'a> {
     outages: PolicyOutages<'a>,
-    handling: &'a BTreeMap<&'a str, Handling>,
+
     /// By replica, for those with an outage.
     decided: BTreeMap<&'a str, &'a Decided<'a>>,
     open_steps: BTreeMap<&'a str, &'a NodeRemediation>,
     journal: &'a [Arc<NodeRemediation>],
 }
 
-impl<'a> Incidents<'a> {
+impl<'a> Accounts<'a> {
     pub fn new(
         outages: PolicyOutages<'a>,
-        handling: &'a BTreeMap<&'a str, Handling>,
+
         decided: &'a [Decided<'a>],
         journal: &'a [Arc<NodeRemediation>],
     ) -> Self {
@@ -41,7 +41,6 @@ impl<'a> Incidents<'a> {
             decided: failing.into_iter().map(|of| (of.target.facts.slot.as_str(), of)).collect(),
             open_steps: journal.iter().filter(is_open).map(|of| (of.spec.target.slot.as_str(), &**of)).collect(),
             outages,
-            handling,
             journal,
         }
     }
@@ -63,7 +62,7 @@ impl<'a> Incidents<'a> {
     fn find_progress(&self, replica: &str) -> Progress<'a> {
         let decided = self.decided.get(replica);
         Progress {
-            handling: self.handling.get(replica).copied().unwrap_or(Handling::Nothing),
+            handling: self.outages.outages.of(replica).map_or_default(|outage| outage.handling),
             target: decided.map(|of| of.target),
             decision: decided.map(|of| &of.decision),
             outlook: decided.and_then(|of| of.outlook.as_ref()),
@@ -86,8 +85,8 @@ pub(super) fn describe_outage_of(ctx: &Context, object: &NodeRemediation) -> Opt
     };
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&policy));
     let (groups, known, journal) =
-        (ctx.stores.list_groups(), ctx.known.outages.lock(), ctx.stores.remediations.list());
-    let (_, outages) = known.get(&Key::of(&policy))?;
+        (ctx.stores.list_groups(), ctx.known.incidents.lock(), ctx.stores.remediations.list());
+    let outages = known.of(&Key::of(&policy))?;
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(&policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(&policy));
     let outages = PolicyOutages {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use mainstay_core::{
+    incident::Outages,
     limitations::{Cluster, Limitation, limitations, list_protection},
     plan::{DecisionContext, Hours, steps::Right},
     policy::Key,
@@ -29,7 +30,7 @@ pub(super) async fn condition(
     let eviction_obstacle = obstacles::read_eviction_obstacle(ctx, snapshot, now.mono).await;
     let dependent_service = obstacles::read_dependent_service(ctx, snapshot, now.mono).await;
     let growth_obstacle = Box::pin(growth_trials::find_obstacle(ctx, snapshot, now.mono)).await;
-    let has_worked = ctx.known.outages.lock().get(&key).is_some_and(|(_, outages)| outages.has_worked());
+    let has_worked = ctx.known.incidents.lock().of(&key).is_some_and(Outages::has_worked);
     let (has_answered, nodes, observers) = ctx
         .fleet()
         .scope(&key, now)

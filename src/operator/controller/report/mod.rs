@@ -7,7 +7,7 @@ mod counters;
 mod evidence;
 mod forecasts;
 mod governance;
-mod handling;
+
 mod incidents;
 mod limitations;
 mod network;
@@ -17,7 +17,7 @@ mod refresh;
 mod remediation;
 mod repairs;
 mod rollouts;
-mod step_alerts;
+
 mod step_texts;
 mod unnoticed;
 mod unreadable;
@@ -34,9 +34,10 @@ pub use alerts::{alert_labels, clocks, owner};
 pub use conditions::{NewCondition, condition};
 pub use counters::{effect, reconcile_error, refusal};
 pub use evidence::double_signed;
+pub use mainstay_core::plan::Decided;
 pub use network::{invalid_network, network, network_owner};
 pub use outages::observe;
-pub use policy::{Decided, not_evaluated, policy};
+pub use policy::{not_evaluated, policy};
 pub use remediation::{journal_status, labels, proposed, reference, transition};
 pub use step_texts::current_page;
 

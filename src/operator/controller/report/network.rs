@@ -223,37 +223,32 @@ fn alert(
     };
     let has_validators = policies.iter().any(|policy| policy.role == Role::Validator);
     let mut incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
-    let (next, known) = (&mut next.to_vec(), &mut status.conditions.clone());
+    let (next, known) = (&mut next.to_vec(), &status.conditions);
     // One incident has one page, so that about a halt lasts until the pods have executed its block.
     if let Some(halt) = status.incidents.iter().find(|of| of.condition == ConditionType::ChainStalled.name())
         && !holds(ConditionType::ChainStalled)
         && ConditionType::Upgrading.find_true(known).is_none()
     {
-        keep_halt(known, halt);
         let pods = ctx.fleet().list_pods_in_slow_block(name, now.mono);
         if let Some(rest) = describe_rest_of_halt(halt, name, &pods) {
             keep_halt(next, halt);
             incidents.push(rest);
         }
     }
-    let (next, known) = (next.as_slice(), known.as_slice());
-    let (mut firing, mut over) = (Vec::new(), Vec::new());
+    let mut firing = Vec::new();
     // A pod of a minority has its own page.
-    let was_minority = ConditionType::Diverged
-        .find_true(known)
-        .is_some_and(|of| of.reason == ConditionReason::MinorityLeft.name());
-    let pods_are_paged = snapshot.split.as_ref().map_or(was_minority, |split| split.had_majority)
+    let pods_are_paged = snapshot.split.as_ref().is_some_and(|split| split.had_majority)
         && policies.iter().all(|policy| policy.pages());
     let of_split = if pods_are_paged { Severity::Notify } else { Severity::Page };
     for mut definition in alert_texts::network(snapshot.cause_of_stall(), upgrade, of_split) {
-        if follows_page_about_upgrade(definition.kind, if holds(definition.kind) { next } else { known }) {
+        if follows_page_about_upgrade(definition.kind, next) {
             definition.severity = Severity::Notify;
         }
         let account = incidents.iter().find(|of| of.condition == definition.kind.name()).map(Account::of_status);
         let is_minority = definition.kind == ConditionType::Diverged && pods_are_paged;
-        let (mut active, mut ended) = subject.alerts(&[definition], next, known, now);
+        let mut active = subject.alerts(&[definition], next, now);
         // Under the same key, a sink that takes only pages would never get the end of an earlier one.
-        for alert in active.iter_mut().chain(&mut ended).filter(|_| is_minority) {
+        for alert in active.iter_mut().filter(|_| is_minority) {
             alert.notice.dedupe_key.push_str("/minority");
         }
         if let Some((alert, account)) = active.first_mut().zip(account) {
@@ -261,9 +256,8 @@ fn alert(
             (alert.notice.title, alert.notice.text) = (account.title(), account.to_text(now.wall.timestamp()));
         }
         firing.extend(active);
-        over.extend(ended);
     }
-    update(ctx, &network_owner(name), (firing, over), false, now);
+    update(ctx, &network_owner(name), firing, |_| false, snapshot.head.is_some() && !snapshot.is_pausing);
     incidents
 }
 

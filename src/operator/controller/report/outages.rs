@@ -1,23 +1,19 @@
-//! Runs the watch over the outages of a policy, and turns its result into alerts and status.
+//! Reads what the review of a policy needs, and words its result as alerts and status.
 //!
-//! Each page about a pod is written here, from the outage that owns it. The next leader continues from `status.state`.
+//! `core::incident` decides which alerts are open. The next leader continues from `status.state`.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use kube::ResourceExt;
 use mainstay_analysis::incidents::{Account, PolicyOutages, note_pages, signer::is_standby};
 use mainstay_core::{
-    health::HealthState,
-    incident::{
-        Extent, Handling, Observations, OtherIncident, Outage, Outages, POLICY_PAGE, Page,
-        find_start_of_shared_outage,
-    },
+    incident::{Due, Extent, Observations, Outage, Outages, Page, Review},
     policy::Key,
     signal::{Mono, Now},
     snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
-    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident, Time,
+    IncidentStatus, NodeHealthPolicy, NodeRemediation, PagedIncident,
     policy::{NodeHealthPolicyStatus, OutageStatus, Role},
     reported::{AlertLabel, Cause, ConditionReason, ConditionType},
 };
@@ -26,8 +22,8 @@ use super::{
     Decided, alert_texts,
     alerts::{Subject, alert_labels},
     conditions::NewCondition,
-    incidents::Incidents,
-    refresh, step_alerts, step_texts,
+    incidents::Accounts,
+    refresh, step_texts,
 };
 use crate::{
     cluster,
@@ -40,12 +36,10 @@ const MOST_LISTED: usize = 32;
 const MOST_READS: usize = 16;
 /// Shorter outages are not listed, so that a single timeout causes no further write (milliseconds).
 const LISTED_AFTER: u64 = 60_000;
-/// An older memory is from an earlier time as the leader (milliseconds).
-const OUTDATED_AFTER: u64 = 120_000;
 /// Further incidents that the alert about a whole policy names.
 const OTHER_CAUSES: usize = 3;
-const PAGE: &str = "page";
-const MESSAGE: &str = "notify";
+/// Other policies that it names.
+const NAMED: usize = 8;
 
 /// What the watch adds to the report of a policy.
 pub(super) struct Reviewed {
@@ -55,27 +49,17 @@ pub(super) struct Reviewed {
     pub down: NewCondition,
     pub had_pods: bool,
     pub firing: Vec<Alert>,
-    /// Alerts that the known status has and that have ended.
-    pub over: Vec<Alert>,
+
     /// When the next alert is due.
     pub next: Option<Mono>,
 }
 
 /// Notes which replicas work, and gives the others their cause. Comes before the decisions, which record it.
 pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut PolicySnapshot, now: Now) {
-    let (key, uid) = (Key::of(&snapshot.policy), snapshot.policy.id.uid.clone());
-    // It stays in its place during the reads: a page that is sent meanwhile is written from it.
-    let (machines, absent) = {
-        let mut all = ctx.known.outages.lock();
-        let known = all.remove(&key);
-        let known =
-            known.filter(|(of, outages)| *of == uid && now.mono.since(outages.observed_at()) < OUTDATED_AFTER);
-        let outages = known
-            .map(|(_, outages)| outages)
-            .or_else(|| ctx.fleet().resume_outages(&key, object.status.as_ref()?, now))
-            .unwrap_or_default();
-        all.entry(key.clone()).or_insert((uid, outages)).1.open_questions(now.mono)
-    };
+    let key = Key::of(&snapshot.policy);
+    let stored = || ctx.fleet().resume_outages(&key, object.status.as_ref()?, now);
+    let (machines, absent) =
+        ctx.known.incidents.lock().resume(&snapshot.policy, stored, now.mono).open_questions(now.mono);
     let mut seen = Observations::of(&ctx.fleet(), snapshot, now.mono);
     if matches!(snapshot.policy.role, Role::Validator | Role::Signer) {
         let groups = ctx.stores.list_groups();
@@ -106,46 +90,7 @@ pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut Po
         let replaced = group.annotations().get(mainstay_resources::REPLACES).and_then(|of| of.split_once('/'));
         seen.replaced_by_groups.extend(replaced.map(|(_, workload)| workload.to_owned()));
     }
-    let mut all = ctx.known.outages.lock();
-    let seen = add_other_policies(ctx, &all, snapshot, seen);
-    if let Some((_, outages)) = all.get_mut(&key) {
-        outages.observe(snapshot, &seen, now);
-    }
-}
-
-/// `all` has to stay locked until the result is used, or two policies could both send the page that they share.
-fn add_other_policies(
-    ctx: &Context,
-    all: &BTreeMap<Key, (String, Outages)>,
-    snapshot: &PolicySnapshot,
-    mut seen: Observations,
-) -> Observations {
-    let (own, found) = (&snapshot.policy, &mut seen.of_other_policies);
-    if snapshot.targets.iter().all(|target| target.facts.health.kind == HealthState::Healthy) {
-        return seen;
-    }
-    let related = ctx.fleet().list_related_policies(own);
-    for (key, (_, outages)) in related.iter().filter_map(|key| all.get_key_value(key)) {
-        let Some(other) = ctx.stores.policies.get(&key.namespace, &key.name) else { continue };
-        // The page about a node may say that it can wait, which that about a validator in its pod cannot.
-        let is_enough =
-            own.sinks.iter().all(|sink| ctx.choose_sinks(&other.metadata, &other.spec.notify).contains(sink))
-                && (own.serves_clients() || !matches!(other.spec.role, Role::FullNode | Role::Sentry));
-        if is_enough
-            && other.spec.network == own.network
-            && matches!(other.spec.role, Role::FullNode | Role::Sentry)
-        {
-            seen.neighbours.extend(outages.list_as_neighbours(&key.name));
-        }
-        for (_, outage) in outages.all().filter(|(_, outage)| outage.fails()) {
-            let known = found
-                .entry(outage.pod.clone())
-                .or_insert_with(|| OtherIncident { id: outage.incident.clone(), ..OtherIncident::default() });
-            known.is_paged |= is_enough && outage.is_paged();
-            known.will_be_paged |= is_enough && outages.will_page(outage);
-        }
-    }
-    seen
+    ctx.known.incidents.lock().observe(snapshot, &seen, now);
 }
 
 /// Decides what is sent, given the decisions and the remediations, and adds the outages to `state`.
@@ -158,25 +103,18 @@ pub(super) fn review(
     now: Now,
 ) -> Reviewed {
     let has_proxy = ctx.fleet().has_proxy(&Key::of(&snapshot.policy));
-    let mut all = ctx.known.outages.lock();
-    let of_others = add_other_policies(ctx, &all, snapshot, Observations::default());
-    let mut missing = Outages::default();
-    let outages = all.get_mut(&Key::of(&snapshot.policy)).map_or(&mut missing, |(_, outages)| outages);
-    request_pages(outages, snapshot, journal, now);
-    let handling = super::handling::list_handling(ctx, snapshot, decided, journal, outages, now);
-    let of_replica = |replica: &str| handling.get(replica).copied().unwrap_or(Handling::Nothing);
-    outages.note_cover(&of_others, now.mono);
-    let next = outages.review(snapshot, of_replica, now.mono);
+    let (mut all, remediations) = (ctx.known.incidents.lock(), ctx.stores.remediations.list());
+    let Review { outages, alerts, ended, next } = all.review(snapshot, decided, (journal, &remediations), now);
     state.outages = outages.shorten();
-    for incident in outages.take_ended_incidents() {
+    for incident in ended {
         super::remediation::send_summary(ctx, &incident, journal, now);
     }
 
-    let (policy, groups, outages) = (&*snapshot.policy, ctx.stores.list_groups(), &*outages);
+    let (policy, groups) = (&*snapshot.policy, ctx.stores.list_groups());
     let has_sink = !ctx.sinks_of(policy).is_empty();
     let eviction_obstacle = ctx.known.eviction_obstacles.get(&Key::of(policy));
     let service_obstacle = ctx.known.service_obstacles.get(&Key::of(policy));
-    let described = Incidents::new(
+    let described = Accounts::new(
         PolicyOutages {
             policy,
             outages,
@@ -187,7 +125,6 @@ pub(super) fn review(
             eviction_obstacle: eviction_obstacle.as_ref(),
             now,
         },
-        &handling,
         decided,
         journal,
     );
@@ -203,95 +140,60 @@ pub(super) fn review(
         alert_texts::classify(&mut alert.notice, account);
         alert
     };
-    let lasting = list_lasting(outages, now);
-    let mut listed: Vec<_> = lasting.iter().map(|(replica, outage)| list(replica, outage, known, now)).collect();
-    let with_alert = listed.iter().zip(&lasting).filter(|(of, _)| !of.alert.is_empty());
-    let mut firing: Vec<_> = with_alert
-        .filter_map(|(of, (replica, outage))| {
-            Some(write(alert(subject, of)?, &described.describe_replica(replica, &paged)?, Some(outage)))
-        })
-        .collect();
-    let mut over: Vec<_> = known.outages.iter().filter_map(|listed| alert(subject, listed)).collect();
-    listed.truncate(MOST_LISTED);
-
-    for entry in journal {
-        let outage = outages.of(&entry.spec.target.slot);
-        let Some(mut alert) = step_alerts::find_alert(entry, &policy.sinks) else { continue };
-        if !step_alerts::is_active(entry, outage) {
-            over.extend(outage.is_none().then_some(alert));
-        } else if firing.iter().all(|other| other.notice.dedupe_key != alert.notice.dedupe_key) {
-            // The author of a request chooses its sinks, and may have no right to read logs.
-            alert.notice.quote = outage.filter(|_| !entry.spec.by_hand()).and_then(quote_log);
-            if let Some(account) = described.describe_replica(&entry.spec.target.slot, &paged) {
-                step_texts::write(&mut alert.notice, entry, &account, now.wall.timestamp());
-            }
-            firing.push(alert);
-        }
-    }
-
     let shared = outages.shared();
     let (reason, title) = describe_extent(shared.map(|shared| shared.extent));
-    let about_policy =
-        |key: &str, since, cause| subject.notice(key, (Severity::Page, title), String::new(), since, cause);
-    for (key, page) in outages.shared_pages() {
-        let mut alert = about_policy(key, now.wall_of(page.since).timestamp(), Some(page.diagnosis.cause));
-        let has_it =
-            |replica: &String| outages.of(replica).is_some_and(|outage| outage.page.shared_key() == Some(key));
-        let mut own = incidents
-            .iter()
-            .filter(|incident| incident.replicas.is_empty() || incident.replicas.iter().any(has_it));
-        if let Some(first) = own.next() {
-            alert = write(
-                alert,
-                &described.add_steps(first, &paged),
-                first
+    let blank = |key: &str, severity, since, cause| {
+        subject.notice(key, (severity, title), String::new(), now.wall_of(since).timestamp(), Some(cause))
+    };
+    let describe = |due| match due {
+        Due::Replica(replica, outage) => {
+            let (kind, severity) =
+                if outage.is_paged() { ("outage", Severity::Page) } else { ("progress", Severity::Notify) };
+            let mut alert = blank(&format!("{replica}/{kind}"), severity, outage.since, find_cause(outage));
+            alert
+                .notice
+                .labels
+                .extend(alert_labels([(AlertLabel::Pod, outage.pod.clone()), (AlertLabel::Slot, replica.into())]));
+            Some(write(alert, &described.describe_replica(replica, &paged)?, Some(outage)))
+        }
+        Due::Step(entry) => {
+            let (replica, mut alert) = (&entry.spec.target.slot, step_texts::describe_alert(entry, &policy.sinks));
+            alert.notice.quote = quote_for(entry, outages);
+            if let Some(account) = described.describe_replica(replica, &paged) {
+                step_texts::write(&mut alert.notice, entry, &account, now.wall.timestamp());
+            }
+            Some(alert)
+        }
+        Due::Shared(key, page) => {
+            let mut alert = blank(key, Severity::Page, page.since, page.diagnosis.cause);
+            let has_it =
+                |replica: &String| outages.of(replica).is_some_and(|outage| outage.page.shared_key() == Some(key));
+            let mut own = incidents
+                .iter()
+                .filter(|incident| incident.replicas.is_empty() || incident.replicas.iter().any(has_it));
+            if let Some(first) = own.next() {
+                let quoted = first
                     .replicas
                     .iter()
                     .filter_map(|replica| outages.of(replica))
-                    .find(|outage| outage.quote.is_some()),
-            );
+                    .find(|outage| outage.quote.is_some());
+                alert = write(alert, &described.add_steps(first, &paged), quoted);
+            }
+            let others = own.take(OTHER_CAUSES).map(Account::of_status);
+            alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
+            add_other_policies(&mut alert.notice, &outages.alike_elsewhere);
+            Some(alert)
         }
-        let others = own.take(OTHER_CAUSES).map(Account::of_status);
-        alert.notice.text.extend(others.map(|other| format!("\nAlso: {}: {}", other.title(), other.evidence)));
-        add_neighbours(&mut alert.notice, outages);
-        firing.push(alert);
-    }
-    over.extend(list_shared_pages(known).map(|(key, since)| about_policy(key, since.0, None)));
-    over.retain(|ended| firing.iter().all(|active| active.notice.dedupe_key != ended.notice.dedupe_key));
+    };
+    let firing = alerts.into_iter().filter_map(describe).collect();
+    let listed = list_lasting(outages, now)
+        .into_iter()
+        .take(MOST_LISTED)
+        .map(|(replica, outage)| list(replica, outage, known, now))
+        .collect();
     let message = shared.map_or_default(|shared| shared.text.replace('\n', "; "));
     let down = NewCondition { kind: ConditionType::Down, holds: Some(shared.is_some()), reason, message };
-    Reviewed { listed, incidents, paged, down, had_pods: outages.had_pods(), firing, over, next }
-}
-
-fn request_pages(outages: &mut Outages, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>], now: Now) {
-    for entry in journal {
-        if outages
-            .of(&entry.spec.target.slot)
-            .is_some_and(|of| step_alerts::asks_for_page(entry, snapshot, of, now))
-        {
-            outages.request_page(&entry.spec.target.slot, entry.metadata.name.as_deref().unwrap_or_default());
-        }
-    }
-    outages.take_over_pages(|name| journal.iter().all(|entry| entry.metadata.name.as_deref() != Some(name)));
-}
-
-/// Those that a status has, each with the end of its key and its start.
-fn list_shared_pages(known: &NodeHealthPolicyStatus) -> impl Iterator<Item = (&str, &Time)> {
-    let listed = known.outages.iter().filter(|listed| !listed.shared_page.is_empty());
-    // Earlier releases list no shared pages, and a policy without pods has no outages.
-    let is_unlisted = known.outages.iter().all(|listed| listed.incident.is_empty());
-    let of_policy = find_start_of_shared_outage(known).filter(|_| is_unlisted).map(|since| (POLICY_PAGE, since));
-    listed.map(|listed| (listed.shared_page.as_str(), &listed.since)).chain(of_policy)
-}
-
-/// The policy that pages first may be the one that has lost least.
-fn add_neighbours(notice: &mut Notice, outages: &Outages) {
-    if let Some(others) = outages.describe_neighbours() {
-        notice.title = format!("{}, with {} more in other policies", notice.title, outages.count_neighbours());
-        notice.text = format!("{}\nAlso: {others}. Together, that cannot wait.", notice.text);
-        notice.other_policies = outages.list_other_policies().into_iter().map(str::to_owned).collect();
-        notice.can_wait = false;
-    }
+    Reviewed { listed, incidents, paged, down, had_pods: outages.had_pods(), firing, next }
 }
 
 const fn describe_extent(extent: Option<Extent>) -> (ConditionReason, &'static str) {
@@ -320,9 +222,37 @@ fn quote_log(outage: &Outage) -> Option<String> {
 /// For the alert of a remediation.
 pub(super) fn find_quote(ctx: &Context, object: &NodeRemediation) -> Option<String> {
     let key = Key { namespace: object.metadata.namespace.clone()?, name: object.spec.policy.name.clone() };
-    let all = ctx.known.outages.lock();
-    // The author of a request chooses its sinks, and may have no right to read logs.
-    quote_log(all.get(&key).filter(|_| !object.spec.by_hand())?.1.of(&object.spec.target.slot)?)
+    quote_for(object, ctx.known.incidents.lock().of(&key)?)
+}
+
+/// The author of a request chooses its sinks, and may have no right to read logs.
+fn quote_for(entry: &NodeRemediation, outages: &Outages) -> Option<String> {
+    quote_log(outages.of(&entry.spec.target.slot).filter(|_| !entry.spec.by_hand())?)
+}
+
+/// A page keeps the cause that explains most.
+const fn find_cause(outage: &Outage) -> Cause {
+    if outage.is_paged() { outage.diagnosis.cause } else { outage.current.cause }
+}
+
+/// The policy that pages first may be the one that has lost least.
+fn add_other_policies(notice: &mut Notice, failing: &BTreeMap<String, usize>) {
+    let count: usize = failing.values().sum();
+    let named: Vec<_> = failing
+        .keys()
+        .map(String::as_str)
+        .take(NAMED)
+        .chain((failing.len() > NAMED).then_some("and more"))
+        .collect();
+    if count > 0 {
+        notice.title = format!("{}, with {count} more in other policies", notice.title);
+        notice.text = format!(
+            "{}\nAlso: pods of other policies fail in the same way, {count} in all: {}. Together, that cannot wait.",
+            notice.text,
+            named.join(", ")
+        );
+        (notice.other_policies, notice.can_wait) = (failing.keys().cloned().collect(), false);
+    }
 }
 
 fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now) -> OutageStatus {
@@ -330,35 +260,20 @@ fn list(replica: &str, outage: &Outage, known: &NodeHealthPolicyStatus, now: Now
     let since = now.wall_of(outage.since).to_time();
     let is_same =
         |of: &&OutageStatus| of.replica == replica && of.since.0.as_second().abs_diff(since.0.as_second()) < 3;
-    let diagnosis = if outage.is_paged() { &outage.diagnosis } else { &outage.current };
+
     OutageStatus {
         replica: replica.to_owned(),
         pod: outage.pod.clone(),
         incident: outage.incident.clone(),
         shared_page: outage.page.shared_key().unwrap_or_default().to_owned(),
         intermittent: outage.flaps(),
-        cause: diagnosis.cause.name().to_owned(),
+        cause: find_cause(outage).name().to_owned(),
         since: known.outages.iter().find(is_same).map_or_else(|| since.clone(), |of| of.since.clone()),
         alert: match outage.page {
             Page::NotDue | Page::OfStep(_) | Page::Shared(_) => "",
-            Page::Notice => MESSAGE,
-            Page::Own => PAGE,
+            Page::Notice => "notify",
+            Page::Own => "page",
         }
         .to_owned(),
     }
-}
-
-fn alert(subject: &Subject, listed: &OutageStatus) -> Option<Alert> {
-    let (kind, severity) = match listed.alert.as_str() {
-        PAGE => ("outage", Severity::Page),
-        MESSAGE => ("progress", Severity::Notify),
-        _ => return None,
-    };
-    let key = format!("{}/{kind}", listed.replica);
-    let Alert { sinks, mut notice } =
-        subject.notice(&key, (severity, ""), String::new(), listed.since.0, Cause::parse(&listed.cause));
-    notice
-        .labels
-        .extend(alert_labels([(AlertLabel::Pod, listed.pod.clone()), (AlertLabel::Slot, listed.replica.clone())]));
-    Some(Alert { sinks, notice: Notice { title: format!("{} does not work", listed.pod), ..notice } })
 }

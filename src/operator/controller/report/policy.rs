@@ -2,17 +2,17 @@
 
 use std::{sync::Arc, time::Duration};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     cause::PodKind,
     facts::Blocked,
     fleet::Excluded,
     fleet::Scope,
     health::{Finding, HealthState},
-    plan::{self, Decision, Guard, Outlook, Step},
+    plan::Decided,
+    plan::{self, Decision, Guard, Step},
     policy::{Key, Policy, validate, validate_network},
     signal::Now,
-    snapshot::{PolicySnapshot, Target},
+    snapshot::PolicySnapshot,
 };
 use mainstay_resources::{
     NodeHealthPolicy, NodeRemediation,
@@ -24,7 +24,7 @@ use super::{
     alert_texts,
     alerts::{self, Subject, alert_labels},
     conditions::{NewCondition, condition, listed},
-    forecasts, limitations, outages, refresh, repairs, rollouts, unnoticed,
+    forecasts, limitations, outages, refresh, repairs, rollouts, step_texts, unnoticed,
 };
 use crate::controller::{
     context::{Context, Stores, key_of},
@@ -39,18 +39,6 @@ const MOST_GUARDS: usize = 32;
 const MOST_GUARD_TEXT: usize = 160;
 const BLIND: &str = "the health of most targets is unknown: check the telemetry and the network. Nothing is restarted \
                      until it is known";
-
-/// One target and the decision about it.
-pub struct Decided<'a> {
-    pub target: &'a Target,
-    pub decision: Decision,
-    /// For a target that does not work.
-    pub outlook: Option<Outlook>,
-    /// Whether its slot has a running remediation.
-    pub acting: bool,
-    /// Whether that remediation waits for approval.
-    pub asked: bool,
-}
 
 /// The counts and the targets that are not healthy.
 fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -> NodeHealthPolicyStatus {
@@ -214,11 +202,14 @@ pub async fn policy(
     let wanted = alert_texts::POLICY
         .into_iter()
         .filter(|of| of.kind != ConditionType::Anomalous || policy.anomalies == Anomalies::Notify);
-    let (firing, over) =
-        subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, &list_alerted_conditions(object), now);
-    ctx.notifier.end(&subject.key(ConditionType::Invalid.name()), now.wall.timestamp());
-    let standing = ([firing, reviewed.firing].concat(), [over, reviewed.over].concat());
-    alerts::of_policy(ctx, snapshot, journal, standing, now).await;
+    let firing = [subject.alerts(&wanted.collect::<Vec<_>>(), &next.conditions, now), reviewed.firing].concat();
+    // The step `page` has opened these, and waits for their delivery.
+    let is_sending = |entry: &&Arc<NodeRemediation>| entry.spec.action.page.is_some() && !entry.phase().is_final();
+    let in_delivery: Vec<_> =
+        journal.iter().filter(is_sending).map(|entry| step_texts::page(entry).notice.dedupe_key).collect();
+    let (owner, keep) =
+        (alerts::owner(&policy.id.namespace, &policy.id.name), |key: &str| in_delivery.iter().any(|of| of == key));
+    alerts::update(ctx, &owner, firing, keep, !state.outages.is_any_page_awaited(now.mono));
     let written_at = ctx.known.written_at.lock().get(&Key::of(policy)).copied();
     let pace = refresh::Pace {
         state: ctx.fleet().find_interval_of_state(&Key::of(policy), now.mono),
@@ -369,15 +360,10 @@ pub fn not_evaluated(ctx: &Context, object: &NodeHealthPolicy, now: Now) {
     if ctx.stores.lacks_network(&object.spec.network) {
         ctx.notifier.end_all(&owner, now.wall.timestamp());
     } else if excluded.is_some() || is_allowed {
-        let alerts = Subject::of_policy(ctx, object).alerts(
-            &alert_texts::POLICY,
-            &conditions,
-            &list_alerted_conditions(object),
-            now,
-        );
+        let alerts = Subject::of_policy(ctx, object).alerts(&alert_texts::POLICY, &conditions, now);
         // Without memory or valid rules, it is unknown whether an alert about a target is over.
         let unknown = matches!(excluded, None | Some(Excluded::NoMemory { .. }));
-        alerts::update(ctx, &owner, alerts, unknown, now);
+        alerts::update(ctx, &owner, alerts, |_| unknown, true);
     }
     let next = NodeHealthPolicyStatus {
         observed_generation: meta.generation,
@@ -404,11 +390,4 @@ fn find_problem(stores: &Stores, object: &NodeHealthPolicy) -> Option<String> {
         Some(network) => validate(object, &network).err().map(|problem| problem.to_string()),
         None => stores.networks.is_ready().then(|| format!("network {name} is invalid: its status says why")),
     }
-}
-
-/// The conditions whose alerts have to be ended even if no process has stored them. A policy without a network is invalid
-/// too, and has no alert.
-fn list_alerted_conditions(object: &NodeHealthPolicy) -> Vec<Condition> {
-    let conditions = object.status.iter().flat_map(|status| &status.conditions);
-    conditions.filter(|condition| condition.type_ != ConditionType::Invalid.name()).cloned().collect()
 }

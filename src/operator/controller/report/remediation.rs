@@ -119,7 +119,7 @@ pub(super) fn uid(object: &NodeRemediation) -> String {
     object.metadata.uid.clone().unwrap_or_default()
 }
 
-/// Sends a message about each accepted action and each end. An end that needs a person has an alert: see [`super::step_texts::unverified`].
+/// Sends a message about each accepted action and each end. An end that needs a person has an alert: see [`super::step_texts::describe_alert`].
 fn send_message(ctx: &Context, object: &NodeRemediation, entry: &Entry, now: Now) {
     let spec = &object.spec;
     let mut sinks = sinks(ctx, object);

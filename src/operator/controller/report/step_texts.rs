@@ -19,11 +19,6 @@ use crate::{
     notify::{Alert, Notice, Severity},
 };
 
-/// The alert about a step that waits for approval: one key for each replica of the workload.
-pub(super) fn question(object: &NodeRemediation, sinks: &[String]) -> Alert {
-    alert(object, sinks, format!("{}/{}/approval", object.spec.policy.uid, object.spec.target.slot))
-}
-
 /// The alert of a step `page`, to the sinks in its journal entry.
 pub(super) fn page(object: &NodeRemediation) -> Alert {
     let spec = &object.spec;
@@ -40,11 +35,6 @@ pub fn current_page(ctx: &Context, object: &NodeRemediation) -> Alert {
         write(&mut alert.notice, object, &account, ctx.now().wall.timestamp());
     }
     alert
-}
-
-/// The alert about a step whose outcome is unknown: Mainstay does not try again.
-pub(super) fn unverified(object: &NodeRemediation, sinks: &[String]) -> Alert {
-    alert(object, sinks, find_key_of_outage(object).unwrap_or_else(|| key_of_phase(object)))
 }
 
 fn key_of_phase(object: &NodeRemediation) -> String {
@@ -163,4 +153,18 @@ fn alert(object: &NodeRemediation, sinks: &[String], dedupe_key: String) -> Aler
     let mut notice = Notice { dedupe_key, ..describe_subject(object, Severity::Page, began) };
     write(&mut notice, object, &History::describe_step(object, []).account, began);
     Alert { sinks: sinks.to_vec(), notice }
+}
+
+/// `sinks`: the current ones of the policy. A request by hand names its own.
+pub(super) fn describe_alert(object: &NodeRemediation, sinks: &[String]) -> Alert {
+    let spec = &object.spec;
+    match spec.action.page {
+        _ if object.phase() == Phase::AwaitingApproval => {
+            alert(object, sinks, format!("{}/{}/approval", spec.policy.uid, spec.target.slot))
+        }
+        Some(_) if spec.by_hand() => page(object),
+        Some(_) => Alert { sinks: sinks.to_vec(), ..page(object) },
+        // Its outcome is unknown, and Mainstay does not try again.
+        None => alert(object, sinks, find_key_of_outage(object).unwrap_or_else(|| key_of_phase(object))),
+    }
 }

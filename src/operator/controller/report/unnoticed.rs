@@ -6,8 +6,8 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Condition;
 use mainstay_core::{
     health::HealthState,
-    incident::LONGEST_PATIENCE,
     policy::Key,
+    policy::LONGEST_PATIENCE,
     signal::{Mono, Signal},
     snapshot::PolicySnapshot,
 };

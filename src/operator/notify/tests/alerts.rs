@@ -16,7 +16,7 @@ fn alert(key: &str) -> Alert {
 }
 
 fn sync(notifier: &Notifier, keys: &[&str]) {
-    notifier.sync("owner", keys.iter().map(|key| alert(key)).collect(), vec![], |_| false, Timestamp::UNIX_EPOCH);
+    notifier.sync("owner", keys.iter().map(|key| alert(key)).collect(), |_| false, Timestamp::UNIX_EPOCH);
 }
 
 fn firing(sink: &Script) -> usize {
@@ -101,7 +101,17 @@ async fn end_is_sent_only_if_the_sink_may_have_the_alert() {
 async fn alerts_of_a_former_leader_are_ended_when_over() {
     let (sink, at) = (Script::default(), Timestamp::UNIX_EPOCH);
     let notifier = sink.notifier();
-    notifier.sync("owner", vec![alert("stands")], vec![alert("over")], |_| false, at);
+    let Alert { sinks, notice } = alert("over");
+    notifier.inherit(vec![crate::notify::StoredAlert {
+        owner: "owner".into(),
+        sinks,
+        pending: Vec::new(),
+        notice,
+    }]);
+    sync(&notifier, &["stands"]);
+    sleep(Duration::from_secs(1)).await;
+    assert_eq!(sink.posts().len(), 1, "its owner may still find it again");
+    notifier.end_unconfirmed("owner", |_| false, at);
     sleep(Duration::from_secs(1)).await;
     let posts: BTreeSet<_> = sink.posts().into_iter().map(|(key, firing, _)| (key, firing)).collect();
     assert_eq!(posts, BTreeSet::from([("stands".to_owned(), true), ("over".to_owned(), false)]));
@@ -120,7 +130,7 @@ async fn sync_keeps_other_owners_and_undecided_alerts() {
     drop(notifier.fire("owner", alert("being-sent")));
     sleep(Duration::from_secs(1)).await;
     notifier.end_all("another owner", at);
-    notifier.sync("owner", vec![], vec![], |key| key == "being-sent", at);
+    notifier.sync("owner", vec![], |key| key == "being-sent", at);
     sleep(Duration::from_secs(1)).await;
     let ended: Vec<_> = sink.posts().into_iter().filter(|(_, firing, _)| !firing).map(|(key, ..)| key).collect();
     assert_eq!(ended, ["k"]);

@@ -6,9 +6,9 @@ use mainstay_resources::policy::Mode;
 
 use crate::{
     facts::{Plan, RolloutState},
-    incident::patience,
     plan::{Step, steps::Right},
     pod::{PodView, PullState},
+    policy::patience,
     policy::{
         Policy,
         upgrade::{Activation, Scheduled, image::repository},

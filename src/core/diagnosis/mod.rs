@@ -1,4 +1,4 @@
-//! Finds the cause of an outage, by one ranked list of explanations.
+//! PURE. Finds the cause of an outage, by one ranked list of explanations.
 //!
 //! What Kubernetes, the chain or a known line of the log reports counts as certain. What changed last, what the failing
 //! pods share, and the innermost error of an unknown line are guesses, which never cost a node its data.
@@ -24,7 +24,7 @@ use crate::{
 mod tests;
 
 pub use comparison::Difference;
-pub(super) use pod::{find_crash_loop, has_not_recovered_from_exit};
+pub(crate) use pod::{find_crash_loop, has_not_recovered_from_exit};
 pub use shared::SharedFault;
 
 /// Everything that a diagnosis is based on.
@@ -69,7 +69,7 @@ impl<'a> Case<'a> {
     }
 
     /// Since when no poll has succeeded.
-    pub(super) fn silent_since(&self) -> Option<Mono> {
+    pub(crate) fn silent_since(&self) -> Option<Mono> {
         self.target
             .values
             .last_known(Signal::Reachable)

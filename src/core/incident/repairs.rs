@@ -1,23 +1,19 @@
-//! What is being done about each replica that does not work.
+//! What is being done about each replica that does not work. A page waits for a repair, but only for so long.
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use mainstay_core::{
+use mainstay_resources::{NodeRemediation, Phase, policy::Mode, reported::Cause};
+
+use super::{Outages, review::has_paged};
+use crate::{
     facts::{Pace, SyncFacts},
     health::HealthState,
-    incident::{self, Handling, LONGEST_PATIENCE, Outages},
-    plan::{
-        Decision, Guard, Refusal, Step,
-        steps::{acted_at, changed_at, standby},
-    },
-    policy::Policy,
+    journal::{Journal, acted_at, changed_at},
+    plan::{Decided, Decision, Guard, Obstacle, Refusal, Step, steps::standby},
+    policy::{self, LONGEST_PATIENCE, Policy},
     signal::{Now, Server},
     snapshot::{PolicySnapshot, Target},
 };
-use mainstay_resources::{NodeRemediation, Phase, policy::Mode, reported::Cause};
-
-use super::{Decided, step_alerts};
-use crate::controller::context::Context;
 
 /// A remediation that has not begun to act after this long is no repair (milliseconds).
 const BEGINS_WITHIN: u64 = 60_000;
@@ -32,12 +28,27 @@ const TRIAL_ENDS_WITHIN: u64 = 30_000;
 /// A state sync that has no block after this time (milliseconds) may have found no snapshot.
 const STATE_WITHIN: u64 = 3_600_000;
 
-/// What is being done about each replica for which anything is.
+/// What is being done about a replica.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Handling {
+    /// A step is under way.
+    Repairing,
+    /// A restart has been verified for longer than any outage may last.
+    Verifying,
+    /// It is the standby to which a step has just moved the work.
+    TakingOver,
+    /// A remediation asks a person about it, or is about to send a page.
+    Alerted,
+    Blocked(Obstacle),
+    #[default]
+    Nothing,
+}
+
+/// What is being done about each replica for which anything is. `journal`: the remediations of the policy; `all`: those of all policies.
 pub(super) fn list_handling<'a>(
-    ctx: &Context,
     snapshot: &PolicySnapshot,
     decided: &'a [Decided<'_>],
-    journal: &'a [Arc<NodeRemediation>],
+    (journal, all): (Journal<'a>, Journal<'_>),
     outages: &Outages,
     now: Now,
 ) -> BTreeMap<&'a str, Handling> {
@@ -50,8 +61,8 @@ pub(super) fn list_handling<'a>(
             _ if standby::is_taking_over(&snapshot.policy, &target.pod, journal) => Handling::TakingOver,
             Decision::Nothing => continue,
             Decision::Refused(refusal)
-                if awaits_trial(ctx, snapshot, target, refusal, now)
-                    || tries_partner(ctx, &snapshot.policy, target, now) =>
+                if awaits_trial(all, snapshot, target, refusal, now)
+                    || tries_partner(all, &snapshot.policy, target, now) =>
             {
                 Handling::Repairing
             }
@@ -72,7 +83,8 @@ pub(super) fn list_handling<'a>(
             if is_repaired_by_resize(snapshot, entry, now) {
                 handling.insert(replica, Handling::Repairing);
             }
-        } else if step_alerts::is_active(entry, Some(outage))
+        } else if entry.phase() == Phase::AwaitingApproval
+            || (outage.is_paged() && has_paged(entry, outage, now))
             || (step == Step::Page && !entry.phase().is_final() && !is_stuck)
         {
             handling.insert(replica, Handling::Alerted);
@@ -97,14 +109,12 @@ pub(super) fn list_handling<'a>(
                         || pod.waiting_reason == "CrashLoopBackOff")
             });
             let patience = match new_pod {
-                _ if cannot_start => incident::patience(snapshot.policy.role),
+                _ if cannot_start => policy::patience(snapshot.policy.role),
                 Some(target) if target.facts.pace == Some(Pace::InStepWithoutSigning) => {
-                    incident::patience(snapshot.policy.role)
+                    policy::patience(snapshot.policy.role)
                 }
                 // It has missed two epochs already, and a client with several keys attests well within this time.
-                Some(target) if target.role.signing.owes_attestation => {
-                    2 * incident::patience(snapshot.policy.role)
-                }
+                Some(target) if target.role.signing.owes_attestation => 2 * policy::patience(snapshot.policy.role),
                 _ => patience,
             };
             let patience =
@@ -123,12 +133,18 @@ pub(super) fn list_handling<'a>(
 }
 
 /// Whether only the restart of a sibling or a partner keeps it waiting, and has not for long. Its own may follow.
-fn awaits_trial(ctx: &Context, snapshot: &PolicySnapshot, target: &Target, refusal: &Refusal, now: Now) -> bool {
+fn awaits_trial(
+    all: Journal<'_>,
+    snapshot: &PolicySnapshot,
+    target: &Target,
+    refusal: &Refusal,
+    now: Now,
+) -> bool {
     let (policy, facts) = (&snapshot.policy, &target.facts);
     let lost = target.find_end_of_work().map(|at| now.mono.since(at));
-    let has_time = lost.is_some_and(|lost| lost < incident::patience(policy.role) + TRIAL_ENDS_WITHIN);
+    let has_time = lost.is_some_and(|lost| lost < policy::patience(policy.role) + TRIAL_ENDS_WITHIN);
     let restarts = |name: &String| {
-        ctx.stores.remediations.list().iter().any(|entry| {
+        all.iter().any(|entry| {
             entry.spec.action.restart.is_some()
                 && !entry.phase().is_final()
                 && (entry.metadata.namespace.as_ref(), &entry.spec.policy.name)
@@ -154,7 +170,7 @@ fn awaits_trial(ctx: &Context, snapshot: &PolicySnapshot, target: &Target, refus
 }
 
 /// Whether its own restart has failed, and that of a pod which it needs has just begun.
-fn tries_partner(ctx: &Context, policy: &Policy, target: &Target, now: Now) -> bool {
+fn tries_partner(all: Journal<'_>, policy: &Policy, target: &Target, now: Now) -> bool {
     let is_trial = |entry: &Arc<NodeRemediation>| {
         let created = entry.metadata.creation_timestamp.as_ref().map(Server::of);
         entry.spec.action.restart.is_some()
@@ -162,9 +178,7 @@ fn tries_partner(ctx: &Context, policy: &Policy, target: &Target, now: Now) -> b
             && policy.needs.iter().any(|need| need.policy == entry.spec.policy.name)
             && created.is_some_and(|at| now.server.since(at) < 2 * TRIAL_ENDS_WITHIN)
     };
-    target.facts.restart_has_failed
-        && !policy.needs.is_empty()
-        && ctx.stores.remediations.list().iter().any(is_trial)
+    target.facts.restart_has_failed && !policy.needs.is_empty() && all.iter().any(is_trial)
 }
 
 /// Whether its node has no block yet and shows no progress, as in a state sync, while another pod does the work.

@@ -4,8 +4,8 @@ use mainstay_resources::Family;
 
 use crate::{
     cause::{Cause, Diagnosis},
+    diagnosis::Case,
     health::Finding,
-    incident::Case,
     signal::{Signal, Value},
 };
 

@@ -2,7 +2,7 @@
 
 use crate::{
     cause::{Cause, Diagnosis},
-    incident::Case,
+    diagnosis::Case,
     signal::Now,
     snapshot::{PolicySnapshot, Target},
 };

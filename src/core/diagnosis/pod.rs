@@ -2,8 +2,8 @@
 
 use crate::{
     cause::{Cause, Diagnosis},
+    diagnosis::Case,
     facts::{Start, SyncFacts},
-    incident::Case,
     pod::PodView,
     policy::reads_op_node,
     signal::Mono,
@@ -63,7 +63,7 @@ pub(crate) fn has_not_recovered_from_exit(case: &Case<'_>) -> bool {
 /// The first of its repeated crashes, while it is down by the last. The kubelet says `CrashLoopBackOff` only while it waits.
 pub(crate) fn find_crash_loop(case: &Case<'_>) -> Option<Mono> {
     let (first, last) = case.target.find_repeated_crashes(case.now.mono)?;
-    let may_start = case.now.mono.since(last) > crate::incident::LONGEST_PATIENCE;
+    let may_start = case.now.mono.since(last) > crate::policy::LONGEST_PATIENCE;
     (has_not_recovered_from_exit(case) && !may_start).then_some(first)
 }
 

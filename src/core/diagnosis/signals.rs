@@ -9,9 +9,9 @@ use super::key;
 
 use crate::{
     cause::{Cause, Diagnosis},
+    diagnosis::{Case, has_not_recovered_from_exit},
     facts::Start,
     health::Finding,
-    incident::{Case, diagnosis::has_not_recovered_from_exit},
     signal::{Fault, Progress, Signal, Unknown, Value},
 };
 

@@ -4,9 +4,9 @@ use mainstay_resources::{Family, policy::Role, reported::Cause};
 
 use crate::{
     cause::{Effect, EffectKind},
+    diagnosis::Case,
     facts::Pace,
     health::HealthState,
-    incident::Case,
     signal::Unknown,
 };
 

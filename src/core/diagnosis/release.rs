@@ -2,7 +2,7 @@
 
 use crate::{
     cause::{Cause, Diagnosis},
-    incident::Case,
+    diagnosis::Case,
 };
 
 /// A known cause, such as a full disk, explains more than the time of a failure. That of the former release does not.
