@@ -326,8 +326,8 @@ impl Outages {
 
     /// What did not help one replica is not repeated on another that failed with it, for the same cause.
     fn note_useless_restarts(&self, snapshot: &mut PolicySnapshot) {
-        let group =
-            |target: &Target| self.of(&target.facts.slot).filter(|outage| outage.fails()).map(Outage::group);
+        let group = |target: &Target| // An overload hides what a restart has done.
+self.of(&target.facts.slot).filter(|outage| outage.fails() && outage.current.cause != Cause::Overloaded).map(Outage::group);
         let tried =
             snapshot.targets.iter().filter(|target| target.facts.restart_has_failed && target.facts.never_healthy);
         let tried: BTreeMap<_, _> =

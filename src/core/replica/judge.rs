@@ -152,6 +152,7 @@ impl Replica {
                 (Some(lost), Seen::Loss(symptom)) => Seen::Loss(Loss {
                     proof: lost.proof.max(symptom.proof),
                     from: lost.from.min(symptom.from),
+                    until: lost.until.max(symptom.until),
                     ..lost
                 }),
                 (lost, symptom) => lost.map_or(symptom, Seen::Loss),

@@ -38,7 +38,7 @@ pub struct Loss {
     pub proof: Proof,
     /// Earlier than now if it has only just shown.
     pub from: Mono,
-    /// A failed poll stands for its whole interval, so this may be in the future.
+    /// Earlier than now for a block that was missed, and later for a failed poll, which stands for its whole interval.
     pub until: Mono,
     pub observed_at: Mono,
 }
@@ -197,7 +197,7 @@ impl Meter {
         match seen {
             Seen::Loss(loss) => self.note_loss(loss, limits, pod_since, now),
             Seen::Nothing => self.gap_since = self.gap_since.or(Some(now)),
-            Seen::Work => (self.is_failing, self.gap_since) = (false, None),
+            Seen::Work => self.note_work(now),
         }
         self.fault = self.judge(limits, pod_since, now);
         if self.fault.is_none() {
@@ -251,8 +251,17 @@ impl Meter {
         newest.worked += now.time_since(since.max(newest.until));
     }
 
+    fn note_work(&mut self, now: Mono) {
+        let has_ended = self.sees_loss();
+        if let Some(newest) = self.failures.last_mut().filter(|_| has_ended) {
+            newest.worked = now.time_since(newest.until);
+        }
+        (self.is_failing, self.gap_since) = (false, None);
+    }
+
     fn note_loss(&mut self, loss: Loss, limits: &Limits, pod_since: Mono, now: Mono) {
         let from = loss.from.max(pod_since).min(now);
+        let end = loss.until.clamp(from, now);
         let goes_on = |newest: &Failure| {
             newest.from >= pod_since && (self.is_failing || newest.until >= from || limits.is_plain)
         };
@@ -261,19 +270,19 @@ impl Meter {
             if let Some(last) = self.failures.last_mut() {
                 last.worked = last.worked.min(from.time_since(last.until));
             }
-            self.failures.push(Failure { from, until: now, ..Failure::default() });
+            self.failures.push(Failure { from, until: end.max(from), ..Failure::default() });
             self.failures.drain(..self.failures.len().saturating_sub(MOST_FAILURES));
             (self.unrecovered, self.uncounted) = (self.unrecovered + 1, self.uncounted + 1);
         }
         let gap_since = self.gap_since.take();
         let Some((newest, earlier)) = self.failures.split_last_mut() else { return };
-        let unseen = now.time_since(newest.until);
+        let unseen = end.time_since(newest.until);
         if !limits.is_plain && (gap_since.is_none() || unseen <= Duration::from_millis(PAUSE)) {
             newest.count(loss.proof, |sum| sum + unseen);
         }
         let from = from.max(earlier.last().map_or(from, |last| last.until)).min(now);
-        newest.count(loss.proof, |sum| sum.max(now.time_since(from)));
-        (newest.from, newest.until) = (newest.from.min(from), newest.until.max(loss.until).max(now));
+        newest.count(loss.proof, |sum| sum.max(end.time_since(from)));
+        (newest.from, newest.until) = (newest.from.min(from), newest.until.max(loss.until).max(end));
         newest.worked = Duration::ZERO;
         (self.is_failing, self.proof, self.unrecovered) = (true, loss.proof, self.unrecovered.max(1));
         self.observed_at = if loss.proof >= Proof::Symptom { loss.observed_at } else { self.observed_at };
