@@ -278,7 +278,7 @@ fn evaluate(
     target.membership.due = now.plus(every).min(target.find_next_deadline().unwrap_or(Mono(u64::MAX)));
 }
 
-/// Among those that a pod of this policy may depend on. It does not depend on one that was silent when it last worked.
+/// Whether a node fails that a pod of this policy may depend on. The pod does not depend on a node that was silent while it worked.
 fn has_failing_node(scope: Scope<'_>, worked_at: Mono) -> bool {
     let policy = scope.policy;
     let is_needed = |&Scope { policy: other, .. }: &Scope<'_>| {

@@ -326,8 +326,9 @@ impl Outages {
 
     /// What did not help one replica is not repeated on another that failed with it, for the same cause.
     fn note_useless_restarts(&self, snapshot: &mut PolicySnapshot) {
-        let group = |target: &Target| // An overload hides what a restart has done.
-self.of(&target.facts.slot).filter(|outage| outage.fails() && outage.current.cause != Cause::Overloaded).map(Outage::group);
+        // An overload hides what a restart has done.
+        let shows_result = |outage: &&Outage| outage.fails() && outage.current.cause != Cause::Overloaded;
+        let group = |target: &Target| self.of(&target.facts.slot).filter(shows_result).map(Outage::group);
         let tried =
             snapshot.targets.iter().filter(|target| target.facts.restart_has_failed && target.facts.never_healthy);
         let tried: BTreeMap<_, _> =
@@ -396,7 +397,7 @@ self.of(&target.facts.slot).filter(|outage| outage.fails() && outage.current.cau
     }
 }
 
-/// A rule that allows its breach for longer than any outage says by that that the target still works meanwhile.
+/// A target works if it is healthy, or breaches only rules that tolerate that for longer than any outage may last.
 fn works(policy: &Policy, target: &Target) -> bool {
     let is_tolerated = |finding: &Finding| {
         let rule = policy.rules.iter().find(|rule| rule.name == finding.rule);

@@ -1,4 +1,4 @@
-//! When a person is paged, and that it is once. A replica keeps the page that first covered it until it works again.
+//! Decides when an outage is paged. It gets at most one page: a replica keeps the page that first covered it until it works again.
 
 use std::collections::BTreeMap;
 
@@ -61,9 +61,10 @@ impl Outage {
         (if cause == Cause::Overloaded { "" } else { &self.incident }, cause.name())
     }
 
-    /// Pods recover one by one after an outage that they shared.
+    /// Whether another alert stands for it. Pods recover one by one after an outage that they shared, so that lasts a while longer,
+    /// unless its cause needs a person.
     fn is_covered(&self, now: Mono) -> bool {
-        self.covered_at.is_some_and(|at| now.since(at) < if self.current.lasting { 1 } else { RECOVERY })
+        self.covered_at.is_some_and(|at| at >= now || (!self.current.lasting && now.since(at) < RECOVERY))
     }
 
     fn may_share_page(&self, now: Mono) -> bool {
@@ -74,7 +75,7 @@ impl Outage {
             && (self.in_state(now) >= PAUSE || self.diagnosis.depth() > 1)
     }
 
-    /// Whether waiting for the deadline is useless; `None` while a step is responsible.
+    /// Whether waiting for the deadline is useless; `None` while a step is responsible: then no deadline applies.
     fn is_hopeless(&self, handling: Handling, target: Option<&Target>, deadline: Mono, now: Mono) -> Option<bool> {
         let by_handling = match handling {
             Handling::Repairing | Handling::Alerted => return None,

@@ -1,4 +1,4 @@
-//! The review of a policy among the others of its namespace. It returns the alerts that should be open, and nothing else opens one about a pod.
+//! The review of a policy among the others of its namespace. It returns the alerts that should be open.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -140,7 +140,7 @@ impl Other<'_> {
         self.outage.current.cause == own.current.cause && self.outage.since.0.abs_diff(own.since.0) <= TOGETHER
     }
 
-    /// Whether it has a page, or gets one for the fault that `own` follows from.
+    /// For an outage of the same pod: whether it has a page, or will get one while `own` only waits for its partner.
     fn stands_for(&self, own: &Outage) -> bool {
         let will_be_paged =
             self.policy.pages() && !self.outage.progresses && self.outage.current.cause != Cause::Partner;
@@ -152,7 +152,7 @@ impl Outages {
     /// Notes the replicas for which another alert stands: that of the chain, of the same pod under another policy, or of many nodes
     /// that fail alike. The last holds only while most pods work: otherwise the service is lost, which its own page has to say.
     pub(super) fn note_cover(&mut self, policy: &Policy, others: &[Other<'_>], now: Mono) {
-        // The page about a node may say that it can wait, which that about a validator in its pod cannot.
+        // Only a page that reaches the same sinks as urgently stands for another. That about a node may wait for working hours.
         let reach_the_same_person = others.iter().filter(|other| {
             policy.sinks.iter().all(|sink| other.policy.sinks.contains(sink))
                 && (policy.serves_clients() || !other.policy.serves_clients())

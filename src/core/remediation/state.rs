@@ -1,5 +1,6 @@
 //! The states, events and effects of the state machine.
 
+pub use crate::plan::verification::Observation;
 use mainstay_resources::{Phase, reported::RemediationReason};
 
 use crate::{
@@ -165,28 +166,6 @@ pub enum Progress {
     Waits(String),
     /// It cannot be made any more.
     Failed(String),
-}
-
-/// What was observed while verifying: the health of the target, the endpoints after a change of rotation, or the state of
-/// the order after a failover.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Observation {
-    /// This pod no longer hangs, and stays unhealthy for a reason that no step can end.
-    Answers(String),
-    /// This pod has worked since the step, and hangs again.
-    Relapsed(String),
-    /// The replacement has been healthy for `lasted` milliseconds, by samples newer than the action, and its head has risen.
-    Healthy {
-        /// The name of the replacement, or of the new active signer.
-        pod: String,
-        lasted: u64,
-    },
-    /// The replacement exists, but is not healthy.
-    NotYet(String),
-    /// Final: the job has failed, or the order was refused.
-    Failed(String),
-    /// There is no replacement, or no sample of it.
-    Unknown(String),
 }
 
 /// The next thing to do.

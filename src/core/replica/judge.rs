@@ -126,7 +126,7 @@ impl Replica {
             wait,
             short_wait: state.short_wait(),
             recovery: Duration::from_millis(if is_forgotten { 0 } else { rule.clear_for }),
-            is_plain: true,
+            counts_only_breach: true,
             confirmed_at: if is_stored {
                 self.resumed_at.after(confirmed_after.min(CONFIRMED_AFTER))
             } else {
@@ -220,7 +220,7 @@ impl Replica {
             adds_up: self.role.loses_work_by(signal),
             recovery: state.map_or(USUAL_RECOVERY, |state| Duration::from_millis(state.rule().clear_for)),
             noise: (Duration::from_millis(interval) + JITTER).max(NOISE),
-            is_plain: false,
+            counts_only_breach: false,
             confirmed_at: if self.resumed_at > Mono(0) { self.resumed_at.after(CONFIRMED_AFTER) } else { Mono(0) },
         }
     }

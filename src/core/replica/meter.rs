@@ -68,9 +68,9 @@ pub struct Limits {
     pub recovery: Duration,
     /// What a sound pod loses now and then: one poll, or one block.
     pub noise: Duration,
-    /// Whether it is a rule that counts only the time of its breach. Otherwise a failure goes on through a short gap in the
-    /// observations, and each stays known by itself.
-    pub is_plain: bool,
+    /// Whether only the observed time of a breach counts, as for a rule that a user wrote. Otherwise a failure goes on through a short
+    /// gap in the observations, and is remembered after the recovery.
+    pub counts_only_breach: bool,
     /// A failure that an earlier process has stored calls for a step only if it is still seen at this time.
     pub confirmed_at: Mono,
 }
@@ -83,7 +83,7 @@ pub struct Meter {
     /// How many of the newest have happened since the pod last recovered.
     unrecovered: usize,
     /// How many of the newest may still make it unreliable. Those that have done so once do not count again.
-    uncounted: usize,
+    countable: usize,
     is_unreliable: bool,
     /// Since when nothing has been seen, while that lasts.
     gap_since: Option<Mono>,
@@ -95,7 +95,6 @@ pub struct Meter {
     #[serde(skip)]
     proof: Proof,
     /// Up to when time is counted.
-    #[serde(skip)]
     counted_at: Mono,
     /// As of the last observation; `None` once the pod has recovered.
     #[serde(skip)]
@@ -193,7 +192,7 @@ impl Meter {
 
     /// Counts the time since the last observation, takes the next, and judges. Failures before `pod_since` are those of an earlier pod.
     pub fn note(&mut self, seen: Seen, limits: &Limits, pod_since: Mono, now: Mono) {
-        self.count_time(limits.is_plain, now);
+        self.count_time(limits.counts_only_breach, now);
         match seen {
             Seen::Loss(loss) => self.note_loss(loss, limits, pod_since, now),
             Seen::Nothing => self.gap_since = self.gap_since.or(Some(now)),
@@ -201,12 +200,12 @@ impl Meter {
         }
         self.fault = self.judge(limits, pod_since, now);
         if self.fault.is_none() {
-            self.uncounted = if self.is_unreliable { 0 } else { self.uncounted };
+            self.countable = if self.is_unreliable { 0 } else { self.countable };
             (self.unrecovered, self.is_unreliable) = (0, false);
             self.failures.retain(|failure| {
                 let is_pause = failure.until.since(failure.from) < PAUSE;
                 let time = if is_pause { PAUSES_REMEMBERED_FOR } else { REMEMBERED_FOR };
-                !limits.is_plain && now.time_since(failure.until) < time
+                !limits.counts_only_breach && now.time_since(failure.until) < time
             });
         }
     }
@@ -240,11 +239,11 @@ impl Meter {
     /// `lasts`: whether a failure has lasted until now. Otherwise it counts only as far as a loss is seen.
     fn count_time(&mut self, lasts: bool, now: Mono) {
         let since = std::mem::replace(&mut self.counted_at, now);
-        // The first observation after loading has none before it.
+
         let Some(newest) = self.failures.last_mut().filter(|_| self.gap_since.is_none() && since < now) else {
             return;
         };
-        let since = if since == Mono(0) && !self.is_failing { newest.until.after(newest.worked) } else { since };
+
         newest.until = if self.is_failing && lasts { newest.until.max(now) } else { newest.until };
         let lost = newest.until.min(now).time_since(since);
         newest.count(self.proof, |sum| sum + lost);
@@ -263,7 +262,7 @@ impl Meter {
         let from = loss.from.max(pod_since).min(now);
         let end = loss.until.clamp(from, now);
         let goes_on = |newest: &Failure| {
-            newest.from >= pod_since && (self.is_failing || newest.until >= from || limits.is_plain)
+            newest.from >= pod_since && (self.is_failing || newest.until >= from || limits.counts_only_breach)
         };
         if !self.failures.last().is_some_and(goes_on) {
             let from = from.max(self.failures.last().map_or(from, |last| last.until)).min(now);
@@ -272,12 +271,12 @@ impl Meter {
             }
             self.failures.push(Failure { from, until: end.max(from), ..Failure::default() });
             self.failures.drain(..self.failures.len().saturating_sub(MOST_FAILURES));
-            (self.unrecovered, self.uncounted) = (self.unrecovered + 1, self.uncounted + 1);
+            (self.unrecovered, self.countable) = (self.unrecovered + 1, self.countable + 1);
         }
         let gap_since = self.gap_since.take();
         let Some((newest, earlier)) = self.failures.split_last_mut() else { return };
         let unseen = end.time_since(newest.until);
-        if !limits.is_plain && (gap_since.is_none() || unseen <= Duration::from_millis(PAUSE)) {
+        if !limits.counts_only_breach && (gap_since.is_none() || unseen <= Duration::from_millis(PAUSE)) {
             newest.count(loss.proof, |sum| sum + unseen);
         }
         let from = from.max(earlier.last().map_or(from, |last| last.until)).min(now);
@@ -286,12 +285,12 @@ impl Meter {
         newest.worked = Duration::ZERO;
         (self.is_failing, self.proof, self.unrecovered) = (true, loss.proof, self.unrecovered.max(1));
         self.observed_at = if loss.proof >= Proof::Symptom { loss.observed_at } else { self.observed_at };
-        self.uncounted = self.uncounted.max(1);
+        self.countable = self.countable.max(1);
     }
 
     /// No single failure makes a pod unreliable, so each counts for at most half.
     fn note_unreliability(&mut self) {
-        let Some((newest, earlier)) = newest_of(&self.failures, self.uncounted).split_last() else { return };
+        let Some((newest, earlier)) = newest_of(&self.failures, self.countable).split_last() else { return };
         for (cost, window) in UNRELIABLE_FROM {
             let own = newest.lost.min(cost / 2);
             let window = window.saturating_sub(own);
@@ -325,7 +324,7 @@ impl Meter {
 
         // A pod that fails a third of its requests often has a good minute by chance.
         let lately = |part: fn(&Failure) -> Duration| sum(failures, TWO_MINUTES, part);
-        let recovery = if limits.is_plain && !needs_step { Duration::ZERO } else { limits.recovery };
+        let recovery = if limits.counts_only_breach && !needs_step { Duration::ZERO } else { limits.recovery };
         if !is_failing && newest.worked >= recovery && (!is_unreliable || lately(|of| of.lost) <= limits.noise) {
             return None;
         }

@@ -20,7 +20,7 @@ const LIMITS: Limits = Limits {
     adds_up: true,
     recovery: Duration::from_secs(15),
     noise: Duration::from_secs(8),
-    is_plain: false,
+    counts_only_breach: false,
     confirmed_at: Mono(0),
 };
 

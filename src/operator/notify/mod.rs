@@ -242,10 +242,11 @@ impl Notifier {
         for (key, ended) in
             standing.extract_if(.., |key, known| known.owner == owner && !keep(key) && !firing_keys.contains(key))
         {
-            self.close(&ended, &ended.sinks, at);
-            if self.awaits_inheritance() {
+            // The sinks get no end of what this process has not sent. If a former leader has sent it, it ends as an inherited alert.
+            if self.awaits_inheritance() && self.sinks.values().any(|sink| sink.read().has_accepted(&key)) {
                 self.ended.lock().insert(key);
             }
+            self.close(&ended, &ended.sinks, at);
         }
         for alert in firing {
             self.open(&mut standing, owner, alert, None);

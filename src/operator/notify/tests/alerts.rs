@@ -144,3 +144,23 @@ async fn rejected_alert_is_retried_later() {
     sleep(Duration::from_secs(601)).await;
     assert_eq!(sink.keys(), ["k", "k"]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn alert_that_ends_before_the_list_of_the_former_leader_is_read_gets_its_end() {
+    let sink = Script::default();
+    let notifier = sink.notifier();
+    notifier.expect_inheritance();
+    sync(&notifier, &["k"]);
+    sync(&notifier, &[]);
+    let Alert { sinks, notice } = alert("k");
+    notifier.inherit(vec![crate::notify::StoredAlert {
+        owner: "owner".into(),
+        sinks,
+        pending: Vec::new(),
+        notice,
+    }]);
+    notifier.end_unconfirmed("owner", |_| false, Timestamp::UNIX_EPOCH);
+    sleep(Duration::from_secs(1)).await;
+    let posts: Vec<_> = sink.posts().into_iter().map(|(key, firing, _)| (key, firing)).collect();
+    assert_eq!(posts, [("k".to_owned(), false)]);
+}

@@ -7,12 +7,12 @@ use crate::{
     fleet::{Member, Scope},
     health::HealthState,
     journal::changed_at,
+    plan::verification::Observation,
     plan::{
         steps::restart::results::{find_recurrence, has_last_restart_failed},
         verification::judge,
     },
     pod::is_pull_failure,
-    remediation::Observation,
     signal::{Mono, Server, Signal},
 };
 
