@@ -253,7 +253,7 @@ impl PolicyEntry {
         self.signatures
             .key_of(validator)
             .map(String::as_str)
-            .or_else(|| self.expected_duties.key_of(&validator.name.as_str()))
+            .or_else(|| self.expected_duties.key_of(validator.name.as_str()))
     }
 
     /// Whether a validator does not answer, lacks its key, or has only just started again. A silence in which it has gone on

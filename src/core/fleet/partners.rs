@@ -64,7 +64,7 @@ impl<'a> Link<'a> {
     }
 }
 
-impl<'a> Scope<'a> {
+impl Scope<'_> {
     /// This policy, those that it needs, and those that they need.
     pub(crate) fn with_needs(self) -> Vec<Self> {
         let (mut all, mut next) = (vec![self], 0);
@@ -313,7 +313,7 @@ impl<'a> Partners<'a> {
         let is_about_head = |of: &Finding| matches!(of.signal, Some(Signal::Head | Signal::HeadLag));
         let offline = consensus.values.read(Signal::ExecutionOffline, now);
         let is_offline = offline.known().is_some_and(|sample| sample.value.micros() == Value::Whole(1).micros());
-        let syncs = execution.find_sync(&execution.policy(), now).0;
+        let syncs = execution.find_sync(execution.policy(), now).0;
         let is_silent = consensus.health.critical().any(|of| of.signal == Some(Signal::Reachable));
         let health = &execution.health;
         health.kind != HealthState::Unknown

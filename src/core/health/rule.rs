@@ -98,7 +98,7 @@ impl RuleState {
         };
         let affects_clients = matches!(rule.signal, Signal::Reachable | Signal::Head | Signal::HeadLag);
         // No person should be asked for an approval because of a pause of some seconds.
-        let steps = Some(&policy.escalation).filter(|_| policy.mode != Mode::Approve && policy.serves_clients());
+        let steps = (policy.mode != Mode::Approve && policy.serves_clients()).then_some(&policy.escalation);
         let reroute_after = steps.filter(|_| is_critical && affects_clients).and_then(|of| {
             of.reroute.map_or_else(|| of.switch_upstream.as_ref().map(|_| FAILED_FOR), |step| step.after)
         });

@@ -163,6 +163,7 @@ impl KeyRecord {
 
     /// As an earlier process has stored it: a validator that hangs cannot show its key again. Its misses go on only if the gap
     /// is short, and the next commit lacks its vote too.
+    #[must_use]
     pub fn resume(mut self, is_stale: bool, now: Mono) -> Self {
         if is_stale {
             (self.missed_blocks, self.unsigned_for, self.odds) = (0, 0, Odds::default());

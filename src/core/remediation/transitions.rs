@@ -1,5 +1,6 @@
 //! The transitions of the state machine.
 
+pub use crate::journal::LANDS_WITHIN;
 use mainstay_resources::{Phase, reported::RemediationReason};
 
 use super::{
@@ -17,9 +18,6 @@ const PENDING_AT_MOST: i64 = 120_000;
 const ACTING_AT_MOST: i64 = 2 * PENDING_AT_MOST;
 /// How often the pod may change before the action until the attempt is given up.
 const MOVES_AT_MOST: u8 = 3;
-/// How long after its announcement an action may still arrive (milliseconds): an announcement is valid for ten seconds, and
-/// a request may take ten more.
-pub const LANDS_WITHIN: i64 = 20_000;
 /// Interval while the next change of a step is not due yet (milliseconds).
 const ADVANCE_AGAIN: u64 = 1_000;
 /// Interval between two checks while approvals are missing or a guard blocks an interrupted restart (milliseconds).

@@ -333,6 +333,6 @@ impl Replica {
         findings.sort_by(|a, b| (Reverse(a.severity), &a.rule).cmp(&(Reverse(b.severity), &b.rule)));
         self.health.findings = findings;
         self.health.unknown =
-            (self.health.kind == HealthState::Unknown).then(|| self.word_doubt(now)).unwrap_or_default();
+            if self.health.kind == HealthState::Unknown { self.word_doubt(now) } else { String::new() };
     }
 }

@@ -181,13 +181,13 @@ fn replay(old: &Value, loss: &str) -> Option<Value> {
 fn migrate_key(old: &Value) -> Value {
     let (key, pod) = (&old["key"], &old["pod"]);
     let counter = |of: &Value| json!({"last": {"count": of["count"]}, "isDue": !of["count"].is_null(), "pause": of["pause"]});
-    let counted = pod["counters"].as_array().map(|all| {
+    let of_key = pod["counters"].as_array().map(|all| {
         json!({"counters": {"all": all.iter().map(counter).collect::<Value>(), "startedAt": -1}, "process": [pod["uid"], pod["restarts"]]})
     });
     let record = json!({
-        "address": key["address"], "missedBlocks": key["missedBlocks"], "unsignedFor": key["missedFor"], "usuallyAbsent": key["usuallyAbsent"], "counted": counted,
+        "address": key["address"], "missedBlocks": key["missedBlocks"], "unsignedFor": key["missedFor"], "usuallyAbsent": key["usuallyAbsent"], "counted": of_key,
     });
-    if key.is_null() && counted.is_none() { Value::Null } else { record }
+    if key.is_null() && of_key.is_none() { Value::Null } else { record }
 }
 
 fn migrate_outage(old: &Value) -> Value {

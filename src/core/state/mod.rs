@@ -215,7 +215,7 @@ impl PolicyEntry {
             stored.answers.last.take_if(|_| !is_same_policy);
             match self.targets.get_mut(&stored.uid) {
                 Some(target) => {
-                    Arc::make_mut(target).resume(stored, &self.policy, &mut self.answers, gap, now.mono)
+                    Arc::make_mut(target).resume(stored, &self.policy, &mut self.answers, gap, now.mono);
                 }
                 None => drop(self.between_pods.insert(stored.name, (stored.past, state.written_at))),
             }

@@ -70,7 +70,7 @@ impl Replica {
     /// Without another head to compare with, its clients lack new blocks whether it has stalled or the chain has halted. Agave says
     /// that it syncs once it has stood for long enough, so what counts is what it said when it got its head.
     pub(super) fn find_unconfirmed_stall(&self, view: &NetworkView, now: Mono) -> Option<Lost> {
-        let watch = Some(self.role.head).filter(|_| view.reference.is_none() && !view.has_fresh_head)?;
+        let watch = (view.reference.is_none() && !view.has_fresh_head).then_some(self.role.head)?;
         let head = self.find_head(now).filter(|head| head.since <= watch.synced_at)?;
         let from = watch.late_since.unwrap_or(now).min(head.since);
         let loss = Loss { from, observed_at: head.until, ..Loss::at(Proof::Unproven, now) };

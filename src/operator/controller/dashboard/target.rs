@@ -26,7 +26,7 @@ pub(super) fn describe(target: &Watched<'_>, siblings: &[String], history: &Sign
         let read = |replica: &str| {
             history.read(&key, replica, signal, window).filter(|of| of.iter().any(Option::is_some))
         };
-        let own = read(&replica);
+        let own = read(replica);
         let value = match target.read(signal) {
             Reading::Known(sample) => Ok(format(signal, &sample.value)),
             // Most software does not offer most signals.

@@ -8,11 +8,11 @@ use crate::{
     facts::{Blocked, Pace, Trial, time_to_have_helped},
     fleet::{Partners, Scope},
     health::HealthState,
+    journal::LANDS_WITHIN,
     journal::{Journal, acted_at},
     plan::LARGE_POLICY,
     policy::patience,
     policy::{Key, Policy, Step},
-    remediation::LANDS_WITHIN,
     signal::Mono,
     snapshot::{PolicySnapshot, Target},
 };

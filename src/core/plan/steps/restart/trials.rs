@@ -53,12 +53,7 @@ impl<'a> Partners<'a> {
 
     /// A client that answers and does no work, although it was restarted after `since`, and when that restart failed. A dead
     /// connection shows no error.
-    fn find_idle_client(
-        &self,
-        needed: Member<'a>,
-        link: &Link<'a>,
-        since: Server,
-    ) -> Option<(Member<'a>, Server)> {
+    fn find_idle_client(needed: Member<'a>, link: &Link<'a>, since: Server) -> Option<(Member<'a>, Server)> {
         link.partners_of(needed).into_iter().find_map(|client| {
             let health = &client.health;
             let is_idle = health.firing().any(|finding| !finding.clearing)
@@ -100,7 +95,7 @@ impl<'a> Partners<'a> {
 
     /// Why a pod is suspected, if a client of it is idle and it is its turn.
     fn suspect(&self, needed: Member<'a>, link: &Link<'a>, since: Server) -> Option<String> {
-        let (client, failed_at) = self.find_idle_client(needed, link, since)?;
+        let (client, failed_at) = Self::find_idle_client(needed, link, since)?;
         // A switch of the upstream makes no new pod.
         let is_due = if link.matching == Matching::Serving {
             self.scope.now.server.since(failed_at) < NEXT_FOR
