@@ -275,10 +275,9 @@ impl Meter {
         }
         let gap_since = self.gap_since.take();
         let Some((newest, earlier)) = self.failures.split_last_mut() else { return };
-        let unseen = end.time_since(newest.until);
-        if !limits.counts_only_breach && (gap_since.is_none() || unseen <= Duration::from_millis(PAUSE)) {
-            newest.count(loss.proof, |sum| sum + unseen);
-        }
+        let is_bridged = !limits.counts_only_breach && (gap_since.is_none() || end.since(newest.until) <= PAUSE);
+        let new = end.time_since(if is_bridged { newest.until } else { from.max(newest.until) });
+        newest.count(loss.proof, |sum| sum + new);
         let from = from.max(earlier.last().map_or(from, |last| last.until)).min(now);
         newest.count(loss.proof, |sum| sum.max(end.time_since(from)));
         (newest.from, newest.until) = (newest.from.min(from), newest.until.max(loss.until).max(end));

@@ -106,6 +106,11 @@ impl Replica {
             || self.describe_last_change(policy, now).is_some()
     }
 
+    /// Whether it waits for a step since before this process. Mainstay may end again soon, and the wait must get on all the same.
+    pub fn has_resumed_wait(&self) -> bool {
+        self.past.faults().any(|fault| fault.since < self.resumed_at && fault.needs_step_at.is_some())
+    }
+
     /// Whether its failures add up, and do not call for a step yet. The next process would lack each that is not stored.
     pub fn has_failures_that_add_up(&self, now: Mono) -> bool {
         let since = now.before(Duration::from_millis(RECOVERY));

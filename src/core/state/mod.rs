@@ -30,8 +30,10 @@ const VERSION: i32 = 1;
 /// In the status of a policy. Its outages need less than the bytes of its replicas.
 const MOST_REPLICAS: usize = 256;
 const MOST_BYTES_OF_REPLICAS: usize = 256 << 10;
-/// Failures that add up are written this often until they call for a step.
-const WHILE_FAILURES_ADD_UP: Duration = Duration::from_secs(10);
+/// Failures that add up, or that an earlier process has seen, are written this often until they call for a step.
+const WHILE_WAITING: Duration = Duration::from_secs(10);
+/// Any other running wait was written at most this long before its process ended.
+const WRITTEN_WITHIN: Duration = Duration::from_secs(30);
 
 /// All that the next process gets to know of a policy.
 #[serde_with::skip_serializing_none]
@@ -137,7 +139,9 @@ impl Fleet {
     /// How often the state of a policy has to be written although no health changes, if it has to.
     pub fn find_interval_of_state(&self, key: &Key, now: Mono) -> Option<Duration> {
         let mut targets = self.policies.get(key)?.targets.values();
-        targets.any(|target| target.has_failures_that_add_up(now)).then_some(WHILE_FAILURES_ADD_UP)
+        targets
+            .any(|target| target.has_failures_that_add_up(now) || target.has_resumed_wait())
+            .then_some(WHILE_WAITING)
     }
 
     /// Without the outages.
@@ -211,7 +215,10 @@ impl PolicyEntry {
         self.signatures.keys.extend(keys);
         for mut stored in state.replicas.into_iter().chain(settled) {
             // After a long gap, only a head or a counter that has not moved shows that a failure has lasted.
-            stored.past.meters.retain(|(_, meter)| gap <= LONGEST_GAP || meter.gap_since().is_none());
+            stored
+                .past
+                .meters
+                .retain(|(_, meter)| gap <= LONGEST_GAP + WRITTEN_WITHIN || meter.gap_since().is_none());
             stored.answers.last.take_if(|_| !is_same_policy);
             match self.targets.get_mut(&stored.uid) {
                 Some(target) => {

@@ -179,3 +179,20 @@ fn node_that_falls_behind_in_stalls_has_no_sync_to_lose() {
         assert!(report.times.restart.is_some_and(|at| at <= 300), "{report:#?}");
     }
 }
+
+#[test]
+fn wait_goes_on_through_repeated_restarts_and_one_of_almost_two_minutes() {
+    let often: Vec<_> =
+        (0..10).map(|index| format!("{{fault: operatorDown, at: {}s, lasts: 10s}}", 40 + 45 * index)).collect();
+    for (role, fault, restarts, within) in [
+        ("FullNode", "hung", often.join(", "), 280),
+        ("FullNode", "hung", "{fault: operatorDown, at: 130s, lasts: 100s}".into(), 340),
+        ("Validator", "missesDuties", "{fault: operatorDown, at: 50s, lasts: 15s}".into(), 115),
+    ] {
+        let report = run(&format!(
+            "network: {{family: CometBFT, references: 2}}, expect: repair, for: 12m, workloads: [{{name: nodes, role: {role}, pods: 2}}], \
+             events: [{{fault: {fault}, targets: [nodes-0], endedBy: [restart]}}, {restarts}]"
+        ));
+        assert!(report.times.restart.is_some_and(|at| at <= within), "{role}, {restarts}: {report:#?}");
+    }
+}
