@@ -281,7 +281,7 @@ impl Play {
                 refusals.get(slot).copied().map_or(Handling::Nothing, Handling::Blocked)
             }
         };
-        self.outages.review(snapshot, handling, now);
+        self.outages.decide_pages(snapshot, handling, now);
         self.paged.retain(|slot| self.outages.of(slot).is_some());
         for (slot, outage) in self.outages.all() {
             if outage.is_paged() && self.paged.insert(slot.to_owned()) {

@@ -190,7 +190,7 @@ impl Outages {
     }
 
     /// Decides what is sent about each outage, given what is being done. Returns when the next alert is due if nothing changes.
-    pub fn review(
+    pub fn decide_pages(
         &mut self,
         snapshot: &PolicySnapshot,
         handling: impl Fn(&str) -> Handling,

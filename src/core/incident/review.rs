@@ -104,7 +104,7 @@ impl Incidents {
         outages.note_pages_of_steps(snapshot, journal, now);
         let handling = list_handling(snapshot, decided, (journal, all), &outages, now);
         let next =
-            outages.review(snapshot, |replica| handling.get(replica).copied().unwrap_or_default(), now.mono);
+            outages.decide_pages(snapshot, |replica| handling.get(replica).copied().unwrap_or_default(), now.mono);
         let ended = outages.take_ended_incidents().into_iter().collect();
         let (_, outages) = self.0.entry(key).or_insert((Arc::clone(&snapshot.policy), outages));
         Review { alerts: outages.list_alerts(journal, now), outages, ended, next }

@@ -174,7 +174,7 @@ impl Bench {
             Handling::Blocked(refusal.to_obstacle(&self.policy, &snapshot.targets[0].facts))
         });
         let handling = if self.repairing { Handling::Repairing } else { blocked };
-        self.outages.review(&snapshot, |_| handling, now.mono);
+        self.outages.decide_pages(&snapshot, |_| handling, now.mono);
         self.snapshot = Some(snapshot);
     }
 

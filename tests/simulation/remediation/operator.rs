@@ -141,7 +141,7 @@ impl Run {
         let open = || self.cluster.journals.values().filter(|of| !of.phase.is_final());
         let handling =
             |slot: &str| if open().any(|of| of.slot == slot) { Handling::Repairing } else { Handling::Nothing };
-        self.outages.review(&snapshot, handling, now.mono);
+        self.outages.decide_pages(&snapshot, handling, now.mono);
         let paged = self.outages.all().filter(|(_, outage)| outage.is_paged());
         self.paged.extend(paged.map(|(slot, _)| slot.to_owned()));
     }
