@@ -44,6 +44,9 @@ pub struct Answers {
     longest_silence: u64,
     /// Its silences since it last answered every poll for [`PAUSE`] (milliseconds), and the end of the last.
     recent_silences: (u64, Mono),
+    /// Whether this process of Mainstay has seen it answer every poll for [`PAUSE`].
+    #[serde(skip)]
+    was_steady: bool,
 }
 
 /// The answers of all targets of a policy, since its ports last changed.
@@ -78,16 +81,17 @@ enum Silence {
 }
 
 impl Answers {
-    /// Whether it has answered for a while, and now hangs or refuses connections for much longer than it ever did and came back.
+    /// Whether it has answered steadily for a while, and now hangs or refuses connections for much longer than it ever did and came back.
     /// A process that answers only now and then has long silences by chance, so this one has to outlast them together.
     pub fn have_ended(&self, now: Mono) -> bool {
-        let has_lasted = |(first, last): (Mono, Mono)| {
+        let has_lasted = |last: Mono| {
             let (silences, ended_at) = self.recent_silences;
             let by_chance = if last.since(ended_at) < PAUSE { silences.min(LONGEST_SILENCE_BY_CHANCE) } else { 0 };
-            last.since(first) >= PAUSE && now.since(last) >= PAUSE.max(2 * self.longest_silence).max(by_chance)
+            now.since(last) >= PAUSE.max(2 * self.longest_silence).max(by_chance)
         };
         self.silence.is_some_and(|silence| silence != Silence::Dropped)
-            && self.first.zip(self.last).is_some_and(has_lasted)
+            && self.was_steady
+            && self.last.is_some_and(has_lasted)
             && !self.sends_errors(now)
     }
 
@@ -110,6 +114,7 @@ impl Answers {
             erred_at: None,
             longest_silence: 0,
             recent_silences: (0, Mono(0)),
+            was_steady: false,
         }
     }
 
@@ -158,6 +163,9 @@ impl Answers {
                 }
                 (self.last, self.longest_silence) = (Some(poll.observed_at), self.longest_silence.max(silence));
                 self.first = self.first.or(self.last);
+                self.was_steady |= self
+                    .first
+                    .is_some_and(|first| poll.observed_at.since(first.max(self.recent_silences.1)) >= PAUSE);
                 *of_policy = PolicyAnswers { last: self.last.max(of_policy.last), ever: true, ..*of_policy };
                 None
             }

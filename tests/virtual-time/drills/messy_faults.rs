@@ -412,3 +412,14 @@ fn pod_that_works_again_when_its_restart_runs_out_of_time_is_not_paged() {
     );
     assert_eq!((report.restarts, report.pages.len()), (1, 0), "{report:#?}");
 }
+
+#[test]
+fn node_that_has_never_answered_steadily_since_its_restart_is_not_taken_for_dead() {
+    for percent in [76, 79, 82] {
+        let report = super::run(&format!(
+            "network: {{family: Solana, references: 2}}, workloads: [{{name: nodes, pods: 3}}], events: [{{fault: hung,
+             targets: [nodes-0], requests: {percent}, endedBy: [patch]}}], expect: alert, causes: [Hung], for: 30m"
+        ));
+        assert_eq!(report.restarts, 1, "{report:#?}");
+    }
+}
