@@ -138,6 +138,9 @@ impl Replica {
         let fault = self.find_meter(&self.rules[index]).and_then(|meter| meter.fault);
         if !fires && fault.is_some_and(|fault| fault.needs_step) {
             self.rules[index].word_breach(now);
+        } else if fires && fault.is_none() {
+            // A single sample that did not count while the rule fired may begin the next breach.
+            self.measure_rule(index, now);
         }
     }
 

@@ -319,7 +319,10 @@ impl Meter {
         let have_added_up = limits
             .wait
             .is_some_and(|wait| limits.adds_up && decisive.any(|last| add_up(&failures[..=last], wait) >= wait));
-        let needs_step = (has_lasted || have_added_up) && self.observed_at >= limits.confirmed_at;
+        // A rule begins to fire only during its breach, also if that ends just as its time is up.
+        let may_fire =
+            !limits.counts_only_breach || self.sees_loss() || self.fault.is_some_and(|known| known.needs_step);
+        let needs_step = (has_lasted || have_added_up) && may_fire && self.observed_at >= limits.confirmed_at;
 
         // A pod that fails a third of its requests often has a good minute by chance.
         let lately = |part: fn(&Failure) -> Duration| sum(failures, TWO_MINUTES, part);

@@ -220,7 +220,7 @@ impl Replica {
     }
 
     /// Whether a node has shown no block and no other progress since its start. A migration may take hours, and only its log
-    /// tells it from a fault.
+    /// distinguishes it from a fault.
     fn may_migrate(&self, policy: &Policy, now: Mono) -> bool {
         let (_, progress) = self.find_sync(policy, now);
         let has_synced = matches!(progress, SyncFacts::MovedAt(at) if Some(at) > self.answers.first.map(|first| first.plus(PAUSE)));
