@@ -4,6 +4,7 @@ mod claims;
 mod commits;
 mod members;
 mod needs;
+mod networks;
 mod skipped_slots;
 mod steps;
 mod upgrades;
