@@ -47,12 +47,16 @@ pub enum StepResult {
 /// What earlier steps say about the next one for a target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
+#[expect(clippy::struct_excessive_bools, reason = "independent facts")]
 pub struct PastFacts {
     /// Whether it serves, signs or relays nothing, so that a restart takes no capacity.
     pub is_idle: bool,
     /// Whether its process has worked, and is now shown to hang or to be gone. A liveness probe would restart it every time.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_dead: bool,
+    /// Whether it has failed several times lately, and worked in between.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_unreliable: bool,
     /// Whether another member of its failover group signs.
     pub is_standby: bool,
     /// The latest time from which it has worked for [`time_to_have_helped`].

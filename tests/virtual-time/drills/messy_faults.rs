@@ -169,11 +169,14 @@ fn overload_is_paged_once_and_with_its_cause() {
 
 #[test]
 fn new_pod_that_works_until_it_gets_its_load_justifies_no_second_restart() {
-    let report = super::run(
-        "network: {family: EthereumConsensus, references: 2}, workloads: [{name: nodes, pods: 6, startsIn: 26s}],
-         events: [{fault: {overload: {load: 240}}, targets: [nodes], lasts: 16m}], expect: wait, causes: [Overloaded], for: 20m",
-    );
-    assert!(report.restarts <= 1, "{report:#?}");
+    for load in [240, 280, 300] {
+        let report = super::run(&format!(
+            "network: {{family: EthereumConsensus, references: 2}}, workloads: [{{name: nodes, pods: 6, startsIn: 26s}}],
+             events: [{{fault: {{overload: {{load: {load}}}}}, targets: [nodes], lasts: 16m}}], expect: wait, causes: [Overloaded],
+             for: 20m"
+        ));
+        assert!(report.restarts <= 1, "{report:#?}");
+    }
 }
 
 #[test]

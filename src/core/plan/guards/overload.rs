@@ -40,6 +40,14 @@ pub(super) fn shared(facts: &Facts<'_>) -> Option<Blocked> {
     awaits_first_pod(facts)
 }
 
+/// Whether a pod hangs that has answered only now and then before. It leaves its Services before a restart: under a heavy load,
+/// a silence of minutes may be chance, and then ends without load.
+pub(super) fn may_explain_silence(facts: &Facts<'_>) -> bool {
+    let target = facts.target;
+    let hangs = target.hung || (facts.fleet.overloaded && target.past.is_dead);
+    target.health.kind == HealthState::Unhealthy && target.past.is_unreliable && hangs
+}
+
 /// Whether a pod that left its Services answers well without load, while the others fail under it. It does not have to
 /// wait until it is healthy.
 pub(in crate::plan) fn is_relieved(facts: &Facts<'_>) -> bool {

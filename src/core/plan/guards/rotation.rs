@@ -4,7 +4,7 @@
 //! condition, so that a crash, another leader or a new pod needs no special rule. The return is a remediation of its own,
 //! because it needs the same live reads and locks.
 
-use super::{checks, overload};
+use super::{checks, overload, trial};
 use crate::{
     cause::Cause,
     facts::Blocked,
@@ -63,8 +63,12 @@ pub(crate) fn may_leave(facts: &Facts<'_>) -> Option<Blocked> {
     Blocked::because(format!("the pod is the last ready one of Service {}", last.name))
 }
 
-/// Before a rule fires, a pod leaves only for another that is known to be healthy.
+/// Before a rule fires, a pod leaves only for another that is known to be healthy. Later it also leaves instead of
+/// a restart, if an overload may explain its silence.
 pub(crate) fn no_other_is_healthy(facts: &Facts<'_>) -> Option<Blocked> {
+    if overload::may_explain_silence(facts) && trial::telemetry_lost(facts).is_none() {
+        return None;
+    }
     if facts.target.health.kind != HealthState::Unhealthy && facts.fleet.healthy_others == 0 {
         return Blocked::because("no other target is known to be healthy");
     }

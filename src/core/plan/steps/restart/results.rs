@@ -152,6 +152,7 @@ fn describe_past(
     PastFacts {
         is_idle: is_standby || does_no_work(target),
         is_dead: (facts.hung || facts.down) && has_worked && does_no_work(target),
+        is_unreliable: target.past.is_unreliable(),
         is_standby,
         long_work_at: long_periods.map(|(_, until)| Mono(until.0 - long)).max(),
         work_since_restart,
