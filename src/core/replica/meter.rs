@@ -21,6 +21,14 @@ const UNRELIABLE_FROM: [(Duration, Duration); 2] =
 pub const REMEMBERED_FOR: Duration = Duration::from_secs(3_600);
 /// The same for failures that are shorter than a pause.
 const PAUSES_REMEMBERED_FOR: Duration = Duration::from_mins(15);
+/// A pod that fails polls at random has a good run of this many times its average once in 100,000 runs.
+const RUNS_BY_CHANCE: u32 = 12;
+/// An average needs so many runs.
+const FEWEST_RUNS: u32 = 5;
+const LONGEST_RECOVERY: Duration = Duration::from_mins(5);
+/// A failure goes on through a gap in the observations of up to a [`PAUSE`]. One that was stored gets as much again (milliseconds): the
+/// former process has watched it after its last write, and would have written a recovery at once.
+pub const BRIDGED_AFTER_RESTART: u64 = 2 * PAUSE;
 /// Bounds the memory and the status.
 const MOST_FAILURES: usize = 100;
 
@@ -275,7 +283,9 @@ impl Meter {
         }
         let gap_since = self.gap_since.take();
         let Some((newest, earlier)) = self.failures.split_last_mut() else { return };
-        let is_bridged = !limits.counts_only_breach && (gap_since.is_none() || end.since(newest.until) <= PAUSE);
+        let longest_gap = if newest.until < limits.confirmed_at { BRIDGED_AFTER_RESTART } else { PAUSE };
+        let is_bridged =
+            !limits.counts_only_breach && (gap_since.is_none() || end.since(newest.until) <= longest_gap);
         let new = end.time_since(if is_bridged { newest.until } else { from.max(newest.until) });
         newest.count(loss.proof, |sum| sum + new);
         let from = from.max(earlier.last().map_or(from, |last| last.until)).min(now);
@@ -324,10 +334,11 @@ impl Meter {
             !limits.counts_only_breach || self.sees_loss() || self.fault.is_some_and(|known| known.needs_step);
         let needs_step = (has_lasted || have_added_up) && may_fire && self.observed_at >= limits.confirmed_at;
 
-        // A pod that fails a third of its requests often has a good minute by chance.
         let lately = |part: fn(&Failure) -> Duration| sum(failures, TWO_MINUTES, part);
         let recovery = if limits.counts_only_breach && !needs_step { Duration::ZERO } else { limits.recovery };
-        if !is_failing && newest.worked >= recovery && (!is_unreliable || lately(|of| of.lost) <= limits.noise) {
+        let is_proven_sound =
+            || sum(failures, find_recovery(earlier, limits.noise, pod_since), |of| of.lost) <= limits.noise;
+        if !is_failing && newest.worked >= recovery && (!is_unreliable || is_proven_sound()) {
             return None;
         }
 
@@ -360,6 +371,19 @@ impl Meter {
                 .then(|| now.after(recovery.saturating_sub(newest.worked))),
         })
     }
+}
+
+/// The work with which an unreliable pod has recovered from these failures: two minutes. A pod that fails single polls often has
+/// those by chance, so it needs a run that chance does not explain.
+fn find_recovery(failures: &[Failure], noise: Duration, pod_since: Mono) -> Duration {
+    let own = failures.iter().filter(|of| of.from >= pod_since && !of.lost.is_zero());
+    let (runs, lost, worked) = own.fold((0, Duration::ZERO, Duration::ZERO), |(runs, lost, worked), of| {
+        (runs + 1, lost + of.lost, worked + of.worked.min(MINUTE))
+    });
+    if runs < FEWEST_RUNS || lost > 2 * noise * runs {
+        return TWO_MINUTES;
+    }
+    (RUNS_BY_CHANCE * worked / runs).clamp(TWO_MINUTES, LONGEST_RECOVERY)
 }
 
 fn newest_of(failures: &[Failure], count: usize) -> &[Failure] {

@@ -128,3 +128,29 @@ fn month_with_rare_errors_never_fires() {
     assert_eq!(poll(30 * 86_400, Proof::Proven, by_chance(1, 5)).fired, None);
     assert_eq!(poll(30 * 86_400, Proof::Proven, by_chance(1, 1)).unreliable.len(), 0);
 }
+
+#[test]
+fn good_run_by_chance_is_no_recovery() {
+    for percent in [30, 35, 40] {
+        let relapses = |seed: &u64| poll(1_800, Proof::Proven, by_chance(*seed, percent)).unreliable.len() > 1;
+        let relapses = (0..300).filter(relapses).count();
+        assert!(relapses <= 6, "{relapses} of 300 nodes that fail {percent}% of their polls counted as recovered");
+    }
+}
+
+#[test]
+fn node_that_has_failed_at_random_recovers_within_five_minutes() {
+    for (seed, percent) in (0..50).zip([20, 30, 60].into_iter().cycle()) {
+        let mut fails = by_chance(seed, percent);
+        let course = poll(1_500, Proof::Proven, |second| second < 900 && fails(second));
+        assert!(matches!(course.recovered, Some(..=1_200)), "{seed}: {course:?}");
+    }
+}
+
+#[test]
+fn stored_failure_goes_on_from_its_last_write() {
+    let mut meter = Meter::default();
+    assert_eq!(find_step(&mut meter, &LIMITS, 0..100), None);
+    meter.interrupt(at(100));
+    assert_eq!(find_step(&mut meter, &Limits { confirmed_at: at(160), ..LIMITS }, 145..400), Some(180));
+}

@@ -26,7 +26,7 @@ use std::sync::Arc;
 pub use ages::ResumedAges;
 pub use answers::{Answers, PolicyAnswers};
 pub use judge::CONFIRMED_AFTER;
-pub use meter::{Failure, Fault, Limits, Loss, Meter, Proof, REMEMBERED_FOR, Seen};
+pub use meter::{BRIDGED_AFTER_RESTART, Failure, Fault, Limits, Loss, Meter, Proof, REMEMBERED_FOR, Seen};
 pub use past::{Past, REPEATED, Subject, WorkPeriods, length, list_downtimes};
 pub use releases::{Release, Releases};
 use roles::{MissingWork, RoleWork, Sequencing, UnexecutedBlock, optimism::Optimism};
