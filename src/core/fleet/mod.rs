@@ -4,6 +4,7 @@
 //! Questions about one policy or one replica go through a [`Scope`] or a [`Member`].
 
 mod admission;
+mod blame;
 mod halts;
 mod keys;
 mod members;
@@ -40,9 +41,10 @@ use crate::{
 };
 
 pub use admission::{Excluded, GROWTH, Memory};
+pub(crate) use blame::RECOVERS_WITHIN;
 pub use keys::{CommitRequest, KeyRequest, Observer, Proposals};
 pub use networks::ChainPod;
-pub(crate) use partners::{Link, Partners, RECOVERS_WITHIN, ordinal};
+pub(crate) use partners::{Link, Partners, ordinal};
 pub use polls::{DISK_STALE_AFTER, WAITS_FOR_PREFERRED};
 pub use probes::{PortSearch, ProbedNetwork, SearchedPod, Wanted};
 

@@ -1,4 +1,4 @@
-//! What defines a step. Decisions, the ledger, the state machine, metrics and commands read nothing else about it.
+//! What defines a step: its guards, its limits, its trigger, its verification and its words.
 
 use std::sync::Arc;
 
