@@ -148,7 +148,7 @@ impl<'a> PolicyOutages<'a> {
             id: members.iter().min_by_key(|(_, outage, _)| outage.since).unwrap_or(first).1.incident.clone(),
             effect: format!("{} {state}", name_pods(&pods, members.len(), &self.name())),
             context: self.describe_context(members, effect),
-            since: members.iter().map(|(_, outage, _)| outage.fault_since).min().map(|since| self.time_of(since)),
+            since: members.iter().map(|(_, outage, _)| outage.since).min().map(|since| self.time_of(since)),
             observed_at: Some(self.time_of(self.now.mono)),
             replicas: listed.iter().map(|(replica, ..)| (*replica).to_owned()).collect(),
             pods,

@@ -113,7 +113,7 @@ impl Situation<'_> {
             Cause::MachineLost => Step::Move,
             _ => return None,
         };
-        let is_open = self.now.mono.since(self.outage.fault_since) < INSPECTED_WITHIN
+        let is_open = self.now.mono.since(self.outage.since) < INSPECTED_WITHIN
             && facts.triggers.is_empty()
             && self.policy.mode.acts()
             && self.policy.escalation.steps().any(|step| step == repair);

@@ -84,6 +84,9 @@ pub struct Outages {
     chain_alert_at: Option<Mono>,
     #[serde(skip)]
     observed_at: Mono,
+    /// When this leader took them over.
+    #[serde(skip)]
+    resumed_at: Option<Mono>,
     /// The incidents without a page that [`Self::take_ended_incidents`] has not returned yet.
     #[serde(skip)]
     unpaged: BTreeSet<String>,
@@ -105,6 +108,8 @@ pub struct Observations {
     pub lost_machines: BTreeMap<String, String>,
     /// For replicas without a pod: whether their workload wants one, if that is known.
     pub wanted: BTreeMap<String, bool>,
+    /// For the same: when their last pod ended.
+    pub pods_ended_at: BTreeMap<String, Mono>,
 }
 
 impl Observations {
@@ -132,9 +137,19 @@ impl Observations {
         Self {
             signers: doubtful.filter(|of| fleet.has_signed(&key, &of.pod)).map(|of| of.uid.clone()).collect(),
             any_answered: fleet.scope(&key, Now::of(now)).is_some_and(crate::fleet::Scope::any_answered),
+            pods_ended_at: fleet.policies.get(&key).map_or_default(|entry| {
+                entry.between_pods.iter().map(|(replica, (_, at))| (replica.clone(), *at)).collect()
+            }),
             chain_alert,
             ..Self::default()
         }
+    }
+}
+
+impl Outage {
+    /// For how long its replica has had no pod.
+    fn time_without_pod(&self, replica: &str, seen: &Observations, now: Mono) -> u64 {
+        now.since(seen.pods_ended_at.get(replica).copied().unwrap_or(self.state_since))
     }
 }
 
@@ -179,12 +194,12 @@ impl Outages {
     }
 
     /// The Kubernetes nodes for [`Observations::lost_machines`], and the replicas for [`Observations::wanted`].
-    pub fn open_questions(&self, now: Mono) -> (BTreeSet<String>, Vec<String>) {
+    pub fn open_questions(&self, seen: &Observations, now: Mono) -> (BTreeSet<String>, Vec<String>) {
         let lasting = || self.all().filter(|(_, outage)| outage.in_state(now) >= LOOK_UP_AFTER);
         // Between two pods, a StatefulSet may still count the former one, as if the policy no longer selected it.
-        let absent = self
-            .all()
-            .filter(|(_, outage)| outage.absent_since.is_some_and(|since| now.since(since) >= LOOK_UP_AFTER));
+        let absent = self.all().filter(|(replica, outage)| {
+            outage.is_absent() && outage.time_without_pod(replica, seen, now) >= LOOK_UP_AFTER
+        });
         let machines = lasting().filter_map(|(_, outage)| outage.silent_on.clone());
         (machines.collect(), absent.map(|(replica, _)| replica.to_owned()).collect())
     }
@@ -359,8 +374,7 @@ impl Outages {
 
     /// op-conductor still counts a member whose pod is gone, so the pods do not show its quorum.
     fn note_missing_conductors(&self, snapshot: &mut PolicySnapshot) {
-        let missing =
-            self.all().filter(|(_, outage)| matches!(outage.state, State::Absent | State::Missing)).count();
+        let missing = self.all().filter(|(_, outage)| outage.is_absent()).count();
         let members = snapshot.targets.len() + missing;
         let majority = (members / 2 + 1).try_into().ok();
         for target in snapshot
@@ -391,7 +405,7 @@ impl Outages {
             outage.enter(if is_missing { State::Missing } else { State::Absent }, now);
             outage.note_diagnosis(gone(), now);
             (outage.effect, outage.gets_requests) = (EffectKind::Down.into(), false);
-            let absent_for = now.since(*outage.absent_since.get_or_insert(now));
+            let absent_for = outage.time_without_pod(replica, seen, now);
             wanted.unwrap_or(absent_for < if is_missing { ABSENT_AFTER_REPAIR_FOR } else { ABSENT_FOR })
         });
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use mainstay_resources::{policy::Role, reported::Cause};
 
-use super::{Extent, Handling, LONGEST_PATIENCE, MINUTE, Outage, Outages, patience, replica::RECOVERY};
+use super::{Extent, Handling, LONGEST_PATIENCE, MINUTE, Outage, Outages, patience, replica::STAYS_OPEN_FOR};
 use crate::{
     cause::Diagnosis,
     facts::{OutageFacts, PodFacts, TargetFacts},
@@ -19,7 +19,8 @@ use crate::{
 const STEP_FIRST: u64 = 1_000;
 /// The same for the page about a halt that began with the outage, and is seen up to a block and a poll later.
 const HALT_FIRST: u64 = 15_000;
-/// A change of the leader delays a step by about this, so the page about its absence waits as much longer.
+/// A new leader needs this long to confirm a failure and take its step, so no deadline comes sooner. After a long gap the step
+/// comes later, and so does the deadline.
 const CHANGE_OF_LEADER: u64 = 40_000;
 
 /// A standby that has started works after this time.
@@ -64,7 +65,7 @@ impl Outage {
     /// Whether another alert stands for it. Pods recover one by one after an outage that they shared, so that lasts a while longer,
     /// unless its cause needs a person.
     fn is_covered(&self, now: Mono) -> bool {
-        self.covered_at.is_some_and(|at| at >= now || (!self.current.lasting && now.since(at) < RECOVERY))
+        self.covered_at.is_some_and(|at| at >= now || (!self.current.lasting && now.since(at) < STAYS_OPEN_FOR))
     }
 
     fn may_share_page(&self, now: Mono) -> bool {
@@ -211,7 +212,7 @@ impl Outages {
             let (target, handling) = (targets.get(replica.as_str()).copied(), handling(replica));
             outage.handling = handling;
             outage.was_repaired |=
-                outage.absent_since.is_some() && matches!(handling, Handling::Repairing | Handling::Verifying);
+                outage.is_absent() && matches!(handling, Handling::Repairing | Handling::Verifying);
 
             next = next.into_iter().chain(outage.ends_at().filter(|end| *end > now)).min();
             // A policy with a higher priority watches the pod, or the conflict has its own alert.
@@ -223,7 +224,10 @@ impl Outages {
                 // A standby costs no signature, so it has the time for its own restart.
                 let is_standby = self.standbys.contains(replica);
                 let patience = if is_standby { LONGEST_PATIENCE + STEP_FIRST } else { patience };
-                let patience = patience + if outage.is_resumed { CHANGE_OF_LEADER } else { 0 };
+                let confirmed_after =
+                    self.resumed_at.map_or(0, |at| at.plus(CHANGE_OF_LEADER).since(outage.since));
+                let patience = patience + if outage.has_gap { CHANGE_OF_LEADER } else { 0 };
+                let patience = patience.max(confirmed_after.min(patience + CHANGE_OF_LEADER));
                 let chain_stands = target.is_some_and(|of| {
                     of.chain.known && now.since(of.chain.risen_at) > MINUTE.max(of.chain.patience)
                 });

@@ -9,13 +9,13 @@ use crate::{
     facts::{Start, SyncFacts},
     health::PAUSE,
     pod::Place,
-    signal::{HeadHistory, Mono, Progress},
+    signal::{HeadHistory, Mono, Progress, Server},
 };
 
-/// An outage is over when the replica has worked for this long without interruption.
-pub(super) const RECOVERY: u64 = MINUTE;
+/// An outage stays open for this long after the replica has recovered, so that a relapse gets no second page.
+pub(super) const STAYS_OPEN_FOR: u64 = MINUTE;
 /// The same for a pod with repeated outages, so that its alert does not end and begin again with each.
-const RECOVERY_FROM_REPEATS: u64 = 30 * MINUTE;
+const STAYS_OPEN_AFTER_REPEATS: u64 = 30 * MINUTE;
 /// A repair that can end a crash loop is due by the seventh crash.
 const REPAIR_DUE_WITHIN: u64 = 6 * MINUTE;
 /// Kubernetes does not show whether an init container gets on. It counts as progress for this long.
@@ -30,9 +30,8 @@ const LONGEST_INITIALISATION: u64 = 6 * 60 * MINUTE;
 pub struct Outage {
     /// The id of its incident.
     pub incident: String,
+    /// Its first lost work. A start or a pause from which the replica has recovered is no part of it.
     pub since: Mono,
-    /// What a person is shown as its start: later than `since` if the replica had only started or paused then.
-    pub fault_since: Mono,
     /// Its pod. Fixed by the first alert, whose labels must not change.
     pub pod: String,
     /// The diagnosis that explains most; `current` may be that of a replacement that starts.
@@ -56,6 +55,7 @@ pub struct Outage {
     /// When an alert of its network, or of another policy on its pod, last covered it.
     pub(super) covered_at: Option<Mono>,
     pub(super) state: State,
+    /// When it last began or ceased to work.
     pub(super) state_since: Mono,
     /// Since when `current` has had its cause.
     pub(super) current_since: Mono,
@@ -64,8 +64,7 @@ pub struct Outage {
     pub(super) is_unreliable: bool,
     /// Whether it crashes again and again, and no step of its policy can end that.
     pub(super) crashes_in_vain: bool,
-    /// When an init container was last seen running.
-    pub(super) initialised_at: Option<Mono>,
+
     /// Whether it starts or catches up.
     pub progresses: bool,
     /// The uid of its pod, if that has outages again and again.
@@ -73,11 +72,11 @@ pub struct Outage {
     /// The Kubernetes node of a pod that does not answer.
     #[serde(skip)]
     pub(super) silent_on: Option<String>,
-    pub(super) absent_since: Option<Mono>,
+
     /// Whether it had no pod during a repair, so that it was not scaled away.
     pub(super) was_repaired: bool,
-    /// Whether an earlier leader has begun it.
-    pub(super) is_resumed: bool,
+    /// Whether the wait for its step has stood still for a time in which no leader watched it.
+    pub(super) has_gap: bool,
     /// The uid and the restarts of its pod before a long time in which no leader may have watched it.
     #[serde(skip)]
     pub(super) last_seen_run: Option<(String, u64)>,
@@ -105,7 +104,7 @@ impl Outage {
         Self {
             incident: String::new(),
             since,
-            fault_since: since,
+
             page: Page::NotDue,
             handling: Handling::Nothing,
             is_one_of_many: false,
@@ -123,13 +122,13 @@ impl Outage {
             has_lost_enough: true,
             is_unreliable: false,
             crashes_in_vain: false,
-            initialised_at: None,
+
             progresses: false,
             repetition: None,
             silent_on: None,
-            absent_since: None,
+
             was_repaired: false,
-            is_resumed: false,
+            has_gap: false,
             last_seen_run: None,
         }
     }
@@ -155,9 +154,9 @@ impl Outage {
     /// When it is over if the replica goes on working.
     pub(super) fn ends_at(&self) -> Option<Mono> {
         let recovery = match self.repetition {
-            Some(_) => RECOVERY_FROM_REPEATS,
+            Some(_) => STAYS_OPEN_AFTER_REPEATS,
             None if self.is_unreliable => crate::health::RECOVERY,
-            None => RECOVERY,
+            None => STAYS_OPEN_FOR,
         };
         self.recovers().then(|| self.state_since.plus(recovery))
     }
@@ -178,21 +177,22 @@ impl Outage {
         matches!(self.state, State::Working)
     }
 
+    /// Whether it has no pod.
+    pub(super) const fn is_absent(&self) -> bool {
+        matches!(self.state, State::Absent | State::Missing)
+    }
+
     pub(super) fn enter(&mut self, state: State, now: Mono) {
         if self.recovers() != (state == State::Working) {
-            let (was_short, was_start) =
-                (self.state_since.since(self.fault_since) < PAUSE, self.diagnosis.depth() == 0);
-            if self.recovers() && (was_short || was_start) && !self.flaps() && self.page == Page::NotDue {
-                self.fault_since = now;
-                self.since = if was_short && was_start { now } else { self.since };
+            let was_no_fault = self.state_since.since(self.since) < PAUSE || self.diagnosis.depth() == 0;
+            if self.recovers() && was_no_fault && !self.flaps() && self.page == Page::NotDue {
+                self.since = now;
             }
             self.state_since = now;
         }
         (self.has_lost_enough, self.crashes_in_vain) = (true, false);
         (self.state, self.progresses, self.silent_on) = (state, false, None);
-        if matches!(state, State::Working | State::Failing) {
-            (self.absent_since, self.was_repaired) = (None, false);
-        }
+        self.was_repaired &= self.is_absent();
     }
 
     /// For how long it has worked, or not worked, without interruption.
@@ -292,11 +292,9 @@ impl Outage {
     fn note_lost_work(&mut self, case: &Case<'_>, diagnosis: &Diagnosis) {
         let (verdict, policy, facts, now) = (&case.target.past, case.policy, &case.target.facts, case.now.mono);
         self.is_unreliable = verdict.is_unreliable() || (self.is_unreliable && self.is_paged());
-        // Without a reference, a stall shows only after a minute, and each would else count as a pause.
-        if let Some(stall) =
-            verdict.fault(crate::signal::Signal::Head).filter(|stall| !stall.is_proven && !self.is_paged())
-        {
-            self.since = self.since.min(stall.since);
+        // The meters know its start: a stall may show only after a minute, and several pauses add up to one fault.
+        if let Some(lost_since) = verdict.find_loss_since().filter(|_| !self.is_paged()) {
+            self.since = self.since.min(lost_since);
         }
         self.has_lost_enough = case.target.pod.terminating || verdict.is_worth_a_page(now);
         // The minute lets the log be read, which may name the cause.
@@ -339,7 +337,7 @@ impl Outage {
         self.current = current;
     }
 
-    fn makes_progress(&mut self, case: &Case<'_>) -> bool {
+    fn makes_progress(&self, case: &Case<'_>) -> bool {
         let (facts, now) = (&case.target.facts, case.now.mono);
         let rises = HeadHistory::is_moving(facts.head_risen_at, now) && facts.sync != SyncFacts::Nothing;
         let catches_up = match case.target.values.heads.trend() {
@@ -357,14 +355,15 @@ impl Outage {
             || (rises && catches_up)
     }
 
-    /// A node has `warmUp` from the end of its init containers, but not anew with each crash or each pod that fails.
-    fn start_is_in_time(&mut self, case: &Case<'_>) -> bool {
-        let (pod, now) = (&case.target.pod, case.now.mono);
-        if pod.initialises() && pod.restarts == 0 && now.since(self.since) < LONGEST_INITIALISATION {
-            self.initialised_at = Some(now);
-            return true;
+    /// A node has `warmUp` from the start of the outage, so that no crash and no new pod renews it. The time of a download does not
+    /// count: after long init containers, it runs from their end.
+    fn start_is_in_time(&self, case: &Case<'_>) -> bool {
+        let (pod, now) = (&case.target.pod, case.now);
+        if pod.initialises() && pod.restarts == 0 {
+            return now.mono.since(self.since) < LONGEST_INITIALISATION;
         }
-        let runs = pod.phase == "Running" && !pod.terminating;
-        runs && now.since(self.initialised_at.unwrap_or(self.since)) < case.policy.limits.warm_up
+        let took_long = |at: &Server| pod.restarts == 0 && pod.started.is_some_and(|of| at.since(of) >= PAUSE);
+        let begun = pod.running_since.filter(took_long).map_or(self.since, |at| now.mono_at(at).max(self.since));
+        pod.phase == "Running" && !pod.terminating && now.mono.since(begun) < case.policy.limits.warm_up
     }
 }

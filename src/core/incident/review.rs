@@ -239,3 +239,92 @@ pub(super) fn has_paged(entry: &NodeRemediation, outage: &Outage, now: Now) -> b
     };
     has_paged && changed_at(entry).is_some_and(|at| now.server.since(at) <= now.mono.since(outage.since))
 }
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::incident::testing::{Answer, Bench};
+
+    /// A step on `node-0` that entered this phase so many seconds ago.
+    fn step(bench: &Bench, action: &Value, (phase, reason): (&str, &str), seconds: i64) -> Arc<NodeRemediation> {
+        let at = jiff::Timestamp::from_millisecond(bench.now().server.0 - seconds * 1_000).unwrap();
+        let object = json!({
+            "metadata": {"name": "step", "creationTimestamp": at, "labels": {mainstay_resources::INCIDENT: "0123abcd"}},
+            "spec": {
+                "network": "net", "policy": {"name": "p", "uid": "p", "generation": 1}, "action": action, "attempt": 1,
+                "target": {"slot": "node-0", "pod": "node-0", "uid": "former"},
+                "breachAt": 0, "detectedAt": 0, "rules": [], "decision": "", "requestedBy": mainstay_resources::MAINSTAY,
+            },
+            "status": {"phase": phase, "reason": reason, "timeline": [{"phase": phase, "reason": reason, "at": at}]},
+        });
+        Arc::new(serde_json::from_value(object).unwrap())
+    }
+
+    fn page() -> Value {
+        json!({"page": {"sinks": [], "text": ""}})
+    }
+
+    fn restart() -> Value {
+        json!({"restart": {"method": "Evict", "within": "10m", "clear": "10s"}})
+    }
+
+    /// Reviews the bench with this journal, and names the alerts that should be open.
+    fn review(bench: &mut Bench, journal: &[Arc<NodeRemediation>]) -> Vec<&'static str> {
+        let (mut incidents, now) = (Incidents::default(), bench.now());
+        let snapshot = bench.snapshot.as_ref().unwrap();
+        incidents.resume(&snapshot.policy, || Some(bench.outages.clone()), now.mono);
+        let review = incidents.review(snapshot, &[], (journal, journal), now);
+        bench.outages = review.outages.clone();
+        let name = |due: &Due<'_>| match due {
+            Due::Replica(..) => "replica",
+            Due::Shared(..) => "shared",
+            Due::Step(_) => "step",
+        };
+        review.alerts.iter().map(name).collect()
+    }
+
+    fn hung() -> Bench {
+        let mut bench = Bench::full_nodes(3);
+        bench.run(200, |_| Answer::Hung);
+        bench
+    }
+
+    #[test]
+    fn page_of_a_step_is_that_of_its_outage_and_outlasts_its_remediation() {
+        let mut bench = hung();
+        assert!(review(&mut bench, &[]).is_empty());
+        let delivered = step(&bench, &page(), ("Succeeded", "Delivered"), 1);
+        assert_eq!(review(&mut bench, &[delivered]), ["replica"]);
+        assert_eq!(review(&mut bench, &[]), ["replica"]);
+        bench.run(100, |_| Answer::Well);
+        assert!(review(&mut bench, &[]).is_empty());
+    }
+
+    #[test]
+    fn page_from_before_the_outage_does_not_stand_for_it() {
+        let mut bench = hung();
+        let earlier = step(&bench, &page(), ("Succeeded", "Delivered"), 600);
+        assert!(review(&mut bench, &[earlier]).is_empty());
+    }
+
+    #[test]
+    fn step_has_an_alert_only_while_it_awaits_approval() {
+        let mut bench = hung();
+        let [asked, approved] =
+            ["AwaitingApproval", "Acting"].map(|phase| step(&bench, &restart(), (phase, ""), 1));
+        assert_eq!(review(&mut bench, &[asked]), ["step"]);
+        assert!(review(&mut bench, &[approved]).is_empty());
+    }
+
+    #[test]
+    fn unverified_restart_is_paged_only_if_its_replica_still_fails() {
+        for (recovers, alerts) in [(false, &["replica"][..]), (true, &[])] {
+            let mut bench = hung();
+            bench.run(if recovers { 30 } else { 0 }, |_| Answer::Well);
+            let unverified = step(&bench, &restart(), ("Failed", "Unverified"), 1);
+            assert_eq!(review(&mut bench, &[unverified]), alerts);
+        }
+    }
+}

@@ -4,7 +4,7 @@ use std::{cmp::Reverse, time::Duration};
 
 use super::{LONGEST_PATIENCE, MINUTE, Outage, Outages, Page};
 use crate::{
-    replica::{LONGEST_GAP, Replica},
+    replica::{BRIDGED_AFTER_RESTART, LONGEST_GAP, Replica},
     signal::Mono,
 };
 
@@ -48,10 +48,11 @@ impl Outages {
             let Some(outage) = outage else { return false };
             let replica =
                 replicas.iter().find(|replica| is_stale && replica.name == *name && !replica.uid.is_empty());
-            (outage.is_resumed, outage.last_seen_run) = (true, replica.map(|of| (of.uid.clone(), of.restarts)));
+            outage.has_gap |= gap > Duration::from_millis(BRIDGED_AFTER_RESTART);
+            outage.last_seen_run = replica.map(|of| (of.uid.clone(), of.restarts));
             !(is_stale && outage.awaits_its_page(now.before(gap)))
         });
-        self
+        Self { resumed_at: Some(now), ..self }
     }
 
     pub fn is_any_page_awaited(&self, now: Mono) -> bool {

@@ -55,7 +55,7 @@ pub struct Bench {
     policy: Policy,
     network: NetworkPlan,
     fleet: Fleet,
-    snapshot: Option<PolicySnapshot>,
+    pub snapshot: Option<PolicySnapshot>,
 }
 
 impl Bench {
@@ -165,7 +165,7 @@ impl Bench {
         let now = self.now();
         let mut snapshot = self.fleet.snapshot(&Key::of(&self.policy), now.mono, now.server).unwrap();
         let mut seen = Observations::of(&self.fleet, &snapshot, now.mono);
-        let (machines, absent) = self.outages.open_questions(now.mono);
+        let (machines, absent) = self.outages.open_questions(&seen, now.mono);
         let lost = machines.into_iter().filter(|_| self.lost_machine);
         seen.lost_machines = lost.map(|machine| (machine, "is not ready".into())).collect();
         seen.wanted = absent.into_iter().filter_map(|replica| Some((replica, self.wanted?))).collect();

@@ -178,6 +178,7 @@ fn download_in_an_init_container_is_a_message_and_the_node_then_has_its_warm_up(
     assert_eq!(bench.run(3_600, |_| Silent), None);
     assert_eq!(bench.outage().page, Page::Notice);
     bench.pods[0].waiting_reason.clear();
+    bench.pods[0].running_since = Some(bench.now().server.plus(5_000));
     assert_eq!(bench.run(400, |_| Silent), Some(295));
 }
 
@@ -286,4 +287,25 @@ fn failed_pod_that_keeps_its_name_is_an_outage_and_its_restart_is_due() {
     bench.run(40, |_| NotAsked);
     assert!(bench.has_trigger());
     assert_eq!(bench.diagnosis().evidence, "its pod is Failed, and its controller has not replaced it");
+}
+
+#[test]
+fn stray_polls_do_not_postpone_the_recovery_from_repeated_stalls() {
+    let find_recovery = |strays: [u64; 2]| {
+        let mut bench = Bench::full_nodes(3);
+        for _ in 0..4 {
+            let height = bench.height;
+            bench.run(100, |_| Stuck(height));
+            bench.run(40, |_| Well);
+        }
+        assert!(bench.outage().flaps());
+        (0..300).step_by(5).find(|second| {
+            bench.run(5, |_| if strays.contains(second) { Silent } else { Well });
+            bench.snapshot.as_ref().unwrap().targets[0].is_healthy()
+        })
+    };
+    let undisturbed = find_recovery([300; 2]).unwrap();
+    for first in (0..40).step_by(5) {
+        assert!(find_recovery([first, first + 20]).is_some_and(|at| at <= undisturbed + 10), "{first}");
+    }
 }

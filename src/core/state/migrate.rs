@@ -200,9 +200,9 @@ fn migrate_outage(old: &Value) -> Value {
         page => json!(page.unwrap_or("NotDue")),
     };
     json!({
-        "incident": old["incident"], "pod": old["pod"], "since": old["since"], "faultSince": old["faultSince"], "currentSince": old["since"],
+        "incident": old["incident"], "pod": old["pod"], "since": old["since"],  "currentSince": old["since"],
         "state": old["state"], "stateSince": old["stateSince"], "diagnosis": diagnosis, "current": diagnosis, "page": page,
-        "coveredAt": old["coveredAt"], "isUnreliable": old["intermittent"], "initialisedAt": old["initialisedAt"],
+        "coveredAt": old["coveredAt"], "isUnreliable": old["intermittent"],
         "repetition": old["repeats"].as_str().map(|kind| json!([old["repeatsIn"], kind])),
     })
 }
@@ -221,7 +221,7 @@ fn read_lists(status: &NodeHealthPolicyStatus, pods: &[&PodView], now: Now) -> O
             "replica": replica, "pod": pod, "incident": incident, "cause": cause, "state": "Failing",
             "evidence": "as reported before Mainstay's leader changed", "guess": described.is_some_and(|of| of.guess),
             "lasting": Cause::parse(cause).is_some_and(|cause| Diagnosis::new(cause, "").lasting),
-            "since": age(since), "faultSince": age(since), "stateSince": age(since),
+            "since": age(since),  "stateSince": age(since),
         })
     };
     let open = status.incidents.iter().filter(|incident| !incident.id.is_empty() && !incident.recovered);

@@ -7,9 +7,9 @@ use crate::{
     pod::PodView,
 };
 
-/// The pasts of the replicas and their outages, without the mark that another process has begun those.
+/// The pasts of the replicas and their outages.
 fn read_stored(bench: &Bench) -> Value {
-    let state: Value = serde_json::from_str(&bench.store().data.replace(r#","isResumed":true"#, "")).unwrap();
+    let state: Value = serde_json::from_str(&bench.store().data).unwrap();
     let replica = state["replicas"].as_array().unwrap().iter().find(|of| of["name"] == "node-0");
     json!([
         replica.map(|of| [&of["past"], &of["crashes"], &of["knownSince"], &of["answers"]["last"]]),

@@ -58,9 +58,9 @@ pub(super) struct Reviewed {
 pub async fn observe(ctx: &Context, object: &NodeHealthPolicy, snapshot: &mut PolicySnapshot, now: Now) {
     let key = Key::of(&snapshot.policy);
     let stored = || ctx.fleet().resume_outages(&key, object.status.as_ref()?, now);
-    let (machines, absent) =
-        ctx.known.incidents.lock().resume(&snapshot.policy, stored, now.mono).open_questions(now.mono);
     let mut seen = Observations::of(&ctx.fleet(), snapshot, now.mono);
+    let (machines, absent) =
+        ctx.known.incidents.lock().resume(&snapshot.policy, stored, now.mono).open_questions(&seen, now.mono);
     if matches!(snapshot.policy.role, Role::Validator | Role::Signer) {
         let groups = ctx.stores.list_groups();
         let members = groups
