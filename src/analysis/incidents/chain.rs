@@ -111,14 +111,24 @@ pub fn describe_chain(
 }
 
 /// A halt that is over, except for these pods. `None` without any.
-pub fn describe_rest_of_halt(halt: &IncidentStatus, network: &str, pods: &[String]) -> Option<IncidentStatus> {
+pub fn describe_rest_of_halt(
+    network: &NetworkSnapshot,
+    (since, can_wait): (jiff::Timestamp, bool),
+    pods: &[String],
+) -> Option<IncidentStatus> {
+    let (plan, kind) = (&network.plan, ConditionType::ChainStalled.name());
     let more = if pods.len() > 1 { format!(" and {} more", pods.len() - 1) } else { String::new() };
     Some(IncidentStatus {
-        effect: format!("network {network} goes on without {}{more}", pods.first()?),
+        effect: format!("network {} goes on without {}{more}", plan.name, pods.first()?),
         cause_message: "the chain has halted at a slow block, which these silent pods may still execute".into(),
         next: "a restart, once they have had four times as long for that block as the network".into(),
         advice: "read their logs, and delete a pod only if it is stuck: a restart begins that block again".into(),
-        ..halt.clone()
+        id: make_id(&plan.uid, kind, since.as_second()),
+        since: Some(mainstay_resources::Time(since)),
+        condition: kind.into(),
+        activity: Activity::None.name().into(),
+        attention: if can_wait { Attention::Later } else { Attention::Now }.name().into(),
+        ..IncidentStatus::default()
     })
 }
 

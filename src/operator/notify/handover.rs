@@ -87,12 +87,12 @@ impl Notifier {
         self.handover.changed.notified().await;
     }
 
-    /// The key and the start of each alert of `owner` that a sink may show as active.
-    pub fn list_open(&self, owner: &str) -> Vec<(String, Timestamp)> {
+    /// The alerts of `owner` that a sink may show as active.
+    pub fn list_open(&self, owner: &str) -> Vec<Notice> {
         let (standing, inherited) = (self.standing.lock(), self.handover.inherited.lock());
         let own = standing.values().filter(|alert| alert.owner == owner).map(|alert| &*alert.notice);
         let former = inherited.values().filter(|(alert, _)| alert.owner == owner).map(|(alert, _)| &alert.notice);
-        own.chain(former).map(|notice| (notice.dedupe_key.clone(), notice.starts_at)).collect()
+        own.chain(former).cloned().collect()
     }
 
     /// Lets new alerts wait a moment for [`Self::inherit`], because the sinks may have them from a former leader.

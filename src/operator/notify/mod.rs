@@ -256,6 +256,14 @@ impl Notifier {
         });
     }
 
+    /// Changes the title with which each open alert of `owner` would end now.
+    pub fn retitle_ends(&self, owner: &str, retitle: impl Fn(&str) -> String) {
+        for alert in self.standing.lock().values_mut().filter(|alert| alert.owner == owner) {
+            let notice = Notice { title: retitle(&alert.notice.title), ..Notice::clone(&alert.notice) };
+            alert.recovery = Some(Arc::new(notice.bounded()));
+        }
+    }
+
     /// Ends the alerts of a former leader that `owner` has not reported again, because it knows all that the former leader knew.
     pub fn end_unconfirmed(&self, owner: &str, keep: impl Fn(&str) -> bool, at: Timestamp) {
         self.end_inherited(at, |alert, _| alert.owner == owner && !keep(&alert.notice.dedupe_key));

@@ -103,38 +103,30 @@ pub fn update(
     status: &Result<Status, Failed>,
     memory: &mut Watched,
 ) {
-    let now = of.ctx.now();
-    let Some(notices) = firing(group, record, status, memory, now) else { return };
-    let mut notices = if is_foreign(of.ctx.as_ref(), key, group) { Vec::new() } else { notices };
-    let open = of.ctx.notifier.list_open(&owner(key));
-    keep_keys(&mut notices, &open);
-    let ended = std::mem::replace(&mut memory.alerts, notices.clone());
-    let ended: Vec<_> =
-        ended.into_iter().filter(|old| notices.iter().all(|new| new.dedupe_key != old.dedupe_key)).collect();
-    let who = memory.who_signs(group, record, status);
-    let sync = |notices: &[Notice]| {
-        let alert = |notice: &Notice| Alert {
-            sinks: of.ctx.choose_sinks(&group.metadata, &group.spec.notify),
-            notice: Notice { title: after(&who, &notice.title), ..notice.clone() },
-        };
-        of.ctx.notifier.sync(&owner(key), notices.iter().map(alert).collect(), |_| false, now.wall.timestamp());
+    let (notifier, owner, now) = (&of.ctx.notifier, owner(key), of.ctx.now());
+    let open = notifier.list_open(&owner);
+    let Some(mut notices) = firing(group, record, status, (memory, &open), now).filter(|_| of.ctx.leads()) else {
+        return;
     };
-    if of.ctx.leads() {
-        // The end of an alert is sent with its last title, which must not name the signer from before.
-        if !ended.is_empty() {
-            sync(&[ended, notices.clone()].concat());
-        }
-        sync(&notices);
-        // Other alerts of a former leader may only not have been found again yet.
-        let silence =
-            open.iter().map(|(key, _)| key).find(|key| find_kind(key) == FailoverAlertKind::Silent.name());
-        if let Some(key) =
-            silence.filter(|_| memory.silent_since.is_none() && memory.signatures.are_on_chain == Some(true))
-            && notices.iter().all(|notice| notice.dedupe_key != *key)
-        {
-            of.ctx.notifier.end(key, now.wall.timestamp());
-        }
-    }
+    notices.retain(|_| !is_foreign(of.ctx.as_ref(), key, group));
+    keep_keys(&mut notices, &open);
+    let (who, sinks) =
+        (memory.who_signs(group, record, status), of.ctx.choose_sinks(&group.metadata, &group.spec.notify));
+    // The end of an alert must not name the signer from before.
+    let subject = format!("{}/{}, ", key.namespace, key.name);
+    notifier.retitle_ends(&owner, |title| after(&who, &title[title.find(&subject).unwrap_or(0)..]));
+    let alert = |notice: Notice| Alert {
+        sinks: sinks.clone(),
+        notice: Notice { title: after(&who, &notice.title), ..notice },
+    };
+    notifier.sync(&owner, notices.into_iter().map(alert).collect(), |_| false, now.wall.timestamp());
+    // Other alerts of a former leader may only not have been found again yet.
+    let signs = memory.silent_since.is_none() && memory.signatures.are_on_chain == Some(true);
+    notifier.end_unconfirmed(
+        &owner,
+        |key| !signs || find_kind(key) != FailoverAlertKind::Silent.name(),
+        now.wall.timestamp(),
+    );
 }
 
 /// A signer that commits do not renew needs the API server to reserve heights, and stops when that is away. Returns when to look again.
@@ -186,10 +178,10 @@ fn find_kind(key: &str) -> &str {
 }
 
 /// The failover that ends a problem begins a new signing term first, which is no new problem.
-fn keep_keys(notices: &mut [Notice], open: &[(String, jiff::Timestamp)]) {
+fn keep_keys(notices: &mut [Notice], open: &[Notice]) {
     for notice in notices {
-        if let Some(known) = open.iter().find(|(key, _)| find_kind(key) == find_kind(&notice.dedupe_key)) {
-            (notice.dedupe_key, notice.starts_at) = known.clone();
+        if let Some(known) = open.iter().find(|of| find_kind(&of.dedupe_key) == find_kind(&notice.dedupe_key)) {
+            (notice.dedupe_key, notice.starts_at) = (known.dedupe_key.clone(), known.starts_at);
         }
     }
 }
@@ -217,19 +209,19 @@ fn firing(
     group: &FailoverGroup,
     record: Option<&Record>,
     status: &Result<Status, Failed>,
-    memory: &mut Watched,
+    (memory, open): (&mut Watched, &[Notice]),
     now: Now,
 ) -> Option<Vec<Notice>> {
     let is_calm = status.as_ref().is_ok_and(|status| status.state.is_calm());
     // When the arbiter returns, the signer needs a moment to reserve heights. That is no second page.
     let lacks_arbiter = status.as_ref().is_ok_and(|status| status.state == State::ArbiterUnreachable);
     let has_paged_it =
-        memory.alerts.iter().any(|alert| alert.dedupe_key.ends_with(FailoverAlertKind::ArbiterUnreachable.name()));
+        open.iter().any(|alert| alert.dedupe_key.ends_with(FailoverAlertKind::ArbiterUnreachable.name()));
     memory.silent_since.take_if(|_| has_paged_it && status.is_ok() && !lacks_arbiter);
     memory.silent_since = if is_calm { None } else { memory.silent_since.or(Some(now.mono)) };
     let silent = memory.silent_since.map_or(0, |since| now.mono.since(since));
     // A mere notice must not hold back the page about a lasting error.
-    if status.is_err() && memory.alerts.iter().any(|alert| alert.severity == Severity::Page || silent < SILENT) {
+    if status.is_err() && open.iter().any(|alert| alert.severity == Severity::Page || silent < SILENT) {
         return None;
     }
     let (epoch, at) = (memory.epoch().map(|epoch| epoch.0), now.wall.timestamp());
@@ -418,7 +410,7 @@ mod tests {
         let texts = [0, ALONE - 1, ALONE].map(|at| {
             let now = Now { mono: Mono(0), wall: Wall(at.cast_signed()), server: Server(0) };
             let notices =
-                firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now).unwrap();
+                firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), (&mut memory, &[]), now).unwrap();
             notices.iter().any(|of| of.severity == Severity::Notify && of.text.starts_with("b: it has no pod"))
         });
         assert_eq!(texts, [false, false, true]);
@@ -430,7 +422,8 @@ mod tests {
         memory.unnoticed = Some((Mono(MIGRATION), "Next: adopt".into()));
         let pages = [MIGRATION - 1, MIGRATION].map(|at| {
             let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
-            let notices = firing(&group(), None, &Ok(Status::new(State::NotBegun, "")), &mut memory, now).unwrap();
+            let notices =
+                firing(&group(), None, &Ok(Status::new(State::NotBegun, "")), (&mut memory, &[]), now).unwrap();
             notices
                 .iter()
                 .any(|notice| notice.severity == Severity::Page && notice.text.starts_with("Next: adopt"))
@@ -440,12 +433,12 @@ mod tests {
 
     #[test]
     fn outage_of_the_arbiter_is_one_page() {
-        let (mut memory, away) = (Watched::default(), State::ArbiterUnreachable);
+        let (mut memory, mut open, away) = (Watched::default(), Vec::new(), State::ArbiterUnreachable);
         let pages = [(0, away), (15, away), (300, away), (301, State::Passed), (361, State::Passed)].map(
             |(second, state)| {
                 let now = Now { mono: Mono(second * 1_000), wall: Wall(0), server: Server(0) };
-                memory.alerts = firing(&group(), None, &Ok(Status::new(state, "")), &mut memory, now).unwrap();
-                memory.alerts.iter().filter_map(|alert| alert.dedupe_key.rsplit('/').next()).collect::<String>()
+                open = firing(&group(), None, &Ok(Status::new(state, "")), (&mut memory, &open), now).unwrap();
+                open.iter().filter_map(|alert| alert.dedupe_key.rsplit('/').next()).collect::<String>()
             },
         );
         assert_eq!(pages, ["", "ArbiterUnreachable", "ArbiterUnreachable", "", "Silent"]);
@@ -456,9 +449,12 @@ mod tests {
         let silent = FailoverAlert { kind: FailoverAlertKind::Silent, title: "", text: String::new() };
         let [first, mut second] =
             [2, 3].map(|term| [notice(&group(), Some(term), &silent, jiff::Timestamp::UNIX_EPOCH)]);
-        keep_keys(&mut second, &[("failover/hub-1.k/1/NoStandby".into(), first[0].starts_at)]);
+        keep_keys(
+            &mut second,
+            &[Notice { dedupe_key: "failover/hub-1.k/1/NoStandby".into(), ..first[0].clone() }],
+        );
         assert_eq!(second[0].dedupe_key, "failover/hub-1.k/3/Silent");
-        keep_keys(&mut second, &[(first[0].dedupe_key.clone(), first[0].starts_at)]);
+        keep_keys(&mut second, &first);
         assert_eq!(second[0].dedupe_key, "failover/hub-1.k/2/Silent");
     }
 
@@ -467,12 +463,13 @@ mod tests {
         let mut memory = Watched::default();
         memory.sites.recent_takeover = Some("a does not sign".into());
         let status = Err(Failed { doing: "report to the arbiter", outcome: Outcome::Refused("no space".into()) });
+        let mut open = Vec::new();
         let pages = [0, SILENT - 1, SILENT].map(|at| {
             let now = Now { mono: Mono(at), wall: Wall(0), server: Server(0) };
-            if let Some(alerts) = firing(&group(), None, &status, &mut memory, now) {
-                memory.alerts = alerts;
+            if let Some(alerts) = firing(&group(), None, &status, (&mut memory, &open), now) {
+                open = alerts;
             }
-            memory.alerts.iter().any(|alert| alert.severity == Severity::Page)
+            open.iter().any(|alert| alert.severity == Severity::Page)
         });
         assert_eq!(pages, [false, false, true]);
     }
@@ -486,12 +483,13 @@ mod tests {
         let (group, (active, blocked)) = (group(), blocked());
         let mut memory = Watched::default();
         memory.note(&blocked, Mono(0));
+        let mut open = Vec::new();
         let mut look = |record: Option<&Record>, status: Result<Status, Failed>, at: u64| {
             let wall = i64::try_from(at).unwrap();
             let now = Now { mono: Mono(at), wall: Wall(wall), server: Server(wall) };
-            let found = firing(&group, record, &status, &mut memory, now);
+            let found = firing(&group, record, &status, (&mut memory, &open), now);
             if let Some(found) = &found {
-                memory.alerts.clone_from(found);
+                open.clone_from(found);
             }
             keys(found)
         };
@@ -517,13 +515,14 @@ mod tests {
         let now = Now { mono: Mono(1), wall: Wall(1), server: Server(1) };
         let [one, other] = ["ChainNeedsUs", "DuplicateKey"].map(|kind| format!("failover/hub-1.k/2/{kind}"));
         let waits = Ok(Status::new(State::Blocked(Missing::ChainNeedsUs), ""));
-        let found = keys(firing(&group, Some(&blocked), &waits, &mut memory, now));
+        let found = keys(firing(&group, Some(&blocked), &waits, (&mut memory, &[]), now));
         assert_eq!(found, Some(vec![one, other.clone()]));
-        let found = keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now));
+        let found =
+            keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), (&mut memory, &[]), now));
         assert_eq!(found, Some(vec![other]));
         memory.key = KeyUse::InGroup;
         assert_eq!(
-            keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), &mut memory, now)),
+            keys(firing(&group, Some(&active), &Ok(Status::new(State::Held, "")), (&mut memory, &[]), now)),
             Some(vec![])
         );
     }

@@ -9,7 +9,7 @@ use mainstay_signing::{
 };
 
 use super::{key_check, missing_keys::MissingKeys, signer_reports::SignerReports};
-use crate::{cluster::Failed, controller::report::NewCondition, notify::Notice};
+use crate::{cluster::Failed, controller::report::NewCondition};
 
 /// The longest pause of a kubelet before it starts a container again (five minutes), and a minute in which it runs
 /// (milliseconds).
@@ -42,8 +42,7 @@ pub struct Watched {
     pub(super) unnoticed: Option<(Mono, String)>,
     /// When a punishment by the chain was reported first and last, as long as it is reported.
     punished: Option<(Mono, Mono)>,
-    /// The alerts about the group that fire, without the sentence about who signs.
-    pub(super) alerts: Vec<Notice>,
+
     /// Where the key is used, and when every signer was asked.
     pub(super) key: KeyUse,
     pub(super) keys_asked: Option<Mono>,

@@ -110,7 +110,7 @@ pub fn clocks(ctx: &Context, skew: Skew, now: Now) {
     let policies = ctx.fleet().evaluated();
     let sinks: BTreeSet<_> = policies.iter().flat_map(|policy| ctx.sinks_of(policy)).collect();
     let sender = ctx.installation.shards.qualified(&ctx.installation.name);
-    let since = ctx.notifier.list_open("clocks").first().map_or(now.wall.timestamp(), |(_, since)| *since);
+    let since = ctx.notifier.list_open("clocks").first().map_or(now.wall.timestamp(), |open| open.starts_at);
     let notice = Notice {
         dedupe_key: format!("{sender}/{}", ConditionType::ClockSkew.name()),
         title: "clocks of the cluster differ".into(),

@@ -20,7 +20,10 @@ use super::{
     conditions::{NewCondition, condition, present},
     forecasts, governance, refresh, upgrades, witnesses,
 };
-use crate::{controller::context::Context, notify::Severity};
+use crate::{
+    controller::context::Context,
+    notify::{Alert, Notice, Severity},
+};
 
 /// Shortest interval between updates of the head in the status (milliseconds), unless a condition changes.
 const REFRESH: i64 = 60_000;
@@ -60,7 +63,7 @@ pub async fn network(ctx: &Context, object: &Network, snapshot: &NetworkSnapshot
         .chain(external(ctx, object, snapshot, &known.conditions, now))
         .map(|reported| condition(&known.conditions, reported, object.metadata.generation, now.wall))
         .collect();
-    let mut incidents = alert(ctx, snapshot, &conditions, &known, now);
+    let mut incidents = alert(ctx, snapshot, &conditions, &known.conditions, now);
     refresh::keep_times(&mut incidents, &known.incidents);
     let flipped = conditions != known.conditions || incidents != known.incidents;
     let fresh = known
@@ -200,7 +203,7 @@ fn alert(
     ctx: &Context,
     snapshot: &NetworkSnapshot,
     next: &[Condition],
-    status: &NetworkStatus,
+    known: &[Condition],
     now: Now,
 ) -> Vec<IncidentStatus> {
     let name = &snapshot.plan.name;
@@ -223,19 +226,20 @@ fn alert(
     };
     let has_validators = policies.iter().any(|policy| policy.role == Role::Validator);
     let mut incidents = describe_chain(snapshot, next, (upgrade, has_validators), now);
-    let (next, known) = (&mut next.to_vec(), &status.conditions);
+    let mut firing = Vec::new();
     // One incident has one page, so that about a halt lasts until the pods have executed its block.
-    if let Some(halt) = status.incidents.iter().find(|of| of.condition == ConditionType::ChainStalled.name())
+    let key = subject.key(ConditionType::Stalled.name());
+    if let Some(page) = ctx.notifier.list_open(&network_owner(name)).into_iter().find(|of| of.dedupe_key == key)
         && !holds(ConditionType::ChainStalled)
         && ConditionType::Upgrading.find_true(known).is_none()
+        && let pods = ctx.fleet().list_pods_in_slow_block(name, now.mono)
+        && let Some(rest) = describe_rest_of_halt(snapshot, (page.starts_at, page.can_wait), &pods)
     {
-        let pods = ctx.fleet().list_pods_in_slow_block(name, now.mono);
-        if let Some(rest) = describe_rest_of_halt(halt, name, &pods) {
-            keep_halt(next, halt);
-            incidents.push(rest);
-        }
+        let account = Account::of_status(&rest);
+        let notice = Notice { title: account.title(), text: account.to_text(now.wall.timestamp()), ..page };
+        firing.push(Alert { sinks: subject.sinks.clone(), notice });
+        incidents.push(rest);
     }
-    let mut firing = Vec::new();
     // A pod of a minority has its own page.
     let pods_are_paged = snapshot.split.as_ref().is_some_and(|split| split.had_majority)
         && policies.iter().all(|policy| policy.pages());
@@ -259,16 +263,6 @@ fn alert(
     }
     update(ctx, &network_owner(name), firing, |_| false, snapshot.head.is_some() && !snapshot.is_pausing);
     incidents
-}
-
-/// For the alerts only: the condition in the status is about the chain.
-fn keep_halt(conditions: &mut [Condition], halt: &IncidentStatus) {
-    for condition in conditions.iter_mut().filter(|of| of.type_ == halt.condition) {
-        condition.status = "True".into();
-        if let Some(since) = &halt.since {
-            condition.last_transition_time.clone_from(since);
-        }
-    }
 }
 
 /// The approach of an upgrade, and the halt at it, are no news to a person who was paged that nodes will not pass it.

@@ -15,7 +15,9 @@ pub(super) async fn act(running: &RunningRemediation<'_>) -> Outcome {
             running.ctx.notifier.end(&key, running.ctx.now().wall.timestamp());
             match undelivered {
                 Ok(Delivery::GaveUp { why }) => Outcome::Refused(format!("no sink accepted the alert: {why}")),
-                Ok(_) => Outcome::Refused("notify names no configured sink: the alert was not sent".into()),
+                Ok(_) => Outcome::Refused(
+                    "the alert was not sent: notify names no configured sink that takes this page".into(),
+                ),
                 Err(_) => Outcome::Unknown("the notifier stopped before it reported the delivery".into()),
             }
         }
