@@ -52,6 +52,16 @@ pub struct Target {
     /// What only the journal or the other pods show of its releases and its repairs.
     pub upgrade: UpgradeFacts,
     pub recurrence: Option<Recurrence>,
+    pub under_way: UnderWay,
+}
+
+/// The remediations of a replica that have not ended.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct UnderWay {
+    pub has_any: bool,
+    /// Other steps go on beside a resize, and beside no other.
+    pub holds_replica: bool,
+    pub awaits_approval: bool,
 }
 
 impl PolicySnapshot {

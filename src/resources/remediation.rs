@@ -383,6 +383,15 @@ impl Phase {
 }
 
 impl NodeRemediation {
+    /// How the ledger names it.
+    pub fn reference(&self) -> crate::RemediationRef {
+        crate::RemediationRef {
+            namespace: self.metadata.namespace.clone().unwrap_or_default(),
+            name: self.metadata.name.clone().unwrap_or_default(),
+            uid: self.metadata.uid.clone().unwrap_or_default(),
+        }
+    }
+
     /// The current phase.
     #[must_use]
     pub fn phase(&self) -> Phase {

@@ -47,15 +47,13 @@ fn hung_node_is_restarted_once_and_recovers() {
 }
 
 #[test]
-fn permanent_fault_has_one_alert_for_each_outage_after_a_restart() {
+fn fault_that_is_back_at_once_gets_one_restart_and_one_page() {
     let result = scenario("wedged");
     let repairs = result.events.iter().filter_map(|event| match event.what {
         simulation::What::Begun(step @ (Step::Restart | Step::Page), _) => Some(step),
         _ => None,
     });
-    // The node works for more than a minute after the second restart, which ends the first alert.
-    let expected = [Step::Restart, Step::Page, Step::Restart, Step::Page];
-    assert_eq!(repairs.collect::<Vec<_>>(), expected, "the alert does not wait for the end of the cooldown");
+    assert_eq!(repairs.collect::<Vec<_>>(), [Step::Restart, Step::Page]);
 }
 
 #[test]
@@ -68,18 +66,19 @@ fn lagging_and_unreachable_fleets_are_not_restarted() {
 }
 
 #[test]
-fn hung_fleet_is_restarted_only_as_its_nodes_recover() {
+fn hung_fleet_is_restarted_together_after_one_trial() {
     let result = scenario("all");
     let steps = result.events.iter().filter_map(|event| match event.what {
         simulation::What::Begun(Step::Restart, _) => Some(None),
         simulation::What::Ended(Step::Restart, _, phase, _) => Some(Some(phase)),
         _ => None,
     });
-    assert_eq!(steps.collect::<Vec<_>>(), [None, Some(mainstay_resources::Phase::Succeeded)].repeat(5));
+    let (begins, succeeds) = (None, Some(mainstay_resources::Phase::Succeeded));
+    assert_eq!(steps.collect::<Vec<_>>(), [&[begins, succeeds][..], &[begins; 4], &[succeeds; 4]].concat());
 }
 
 #[test]
-fn half_of_a_fleet_is_restarted_one_by_one() {
+fn half_of_a_fleet_is_restarted_after_one_trial() {
     let result = scenario("half");
     let restarts: Vec<_> = result
         .events
@@ -89,7 +88,7 @@ fn half_of_a_fleet_is_restarted_one_by_one() {
             _ => None,
         })
         .collect();
-    assert!(restarts.windows(2).all(|pair| pair[1] > pair[0]), "{restarts:?}");
+    assert!(matches!(restarts[..], [trial, second, third] if trial < second && second == third), "{restarts:?}");
 }
 
 #[test]

@@ -6,20 +6,18 @@ use std::{
 };
 
 use mainstay_core::{
-    facts::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, Stop, TargetFacts, WorkloadFacts},
+    facts::{CronJobFacts, GroupFacts, Live, NodeFacts, PeerView, PodFacts, Stop, WorkloadFacts},
     fleet::{Fleet, TargetKey, Touched},
     health::HealthState,
-    incident::Observations,
-    incident::{Handling, Outages},
-    plan::Obstacle,
-    plan::verification::observe,
-    plan::{Decision, DecisionContext, Facts, Guard, Hours, OwnFacts, Step, ledger, propose},
+    incident::{Incidents, Observations},
+    plan::{Decided, Decision, DecisionContext, Guard, Hours, OwnFacts, Step, propose, steps::About},
     pod::{PodView, ServiceFacts, Services},
     policy::{Key, NetworkPlan, POD_STALE_AFTER, Policy, Selector},
+    remediation::entry::entry,
     signal::{Mono, Now, Server, Wall},
     snapshot::{PolicySnapshot, Target},
 };
-use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, Phase};
+use mainstay_resources::{NetworkLedgerSpec, NodeRemediation, Phase};
 
 use super::{
     LABEL, Pod, SimulationResult, Stage, What,
@@ -29,11 +27,11 @@ use super::{
 /// The monotonic clock at the beginning: late enough for any history.
 pub const EPOCH: u64 = 1_000_000_000;
 pub(super) const US: &str = "simulated/mainstay";
-/// How long a pod gets no new attempt after a withdrawn one (milliseconds): the operator's shortest delay.
-const WITHDRAWN: i64 = 15_000;
+/// The remediations of a replica that the journal keeps.
+const KEPT: i32 = 10;
 /// The longest step between two decisions (milliseconds).
 const LONGEST_STEP: u64 = 60_000;
-const OWN: OwnFacts = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
+pub(super) const OWN: OwnFacts = OwnFacts { cache_age: 0, schema_current: true, approvals_guarded: true };
 
 /// Runs a policy on a stage, in the mode of the policy. `progress` gets the simulated time and the length of the simulation
 /// in milliseconds; `forecast` supplies the forecasts of its rules.
@@ -60,10 +58,11 @@ pub fn run<S: Stage>(
         network: network.clone(),
         fleet: Fleet::default(),
         ledger: NetworkLedgerSpec { installation: US.into(), ..NetworkLedgerSpec::default() },
-        remediations: Vec::new(),
+        running: Vec::new(),
+        ended: Vec::new(),
         attempts: BTreeMap::new(),
         holds: BTreeMap::new(),
-        outages: Outages::default(),
+        incidents: Incidents::default(),
         paged: BTreeSet::new(),
         result: SimulationResult { begins_at, until: stage.until(), ..SimulationResult::default() },
         at: 0,
@@ -73,9 +72,9 @@ pub fn run<S: Stage>(
     while play.at <= stage.until() {
         progress(play.at, stage.until());
         stage.tick(play.at);
-        if let Some(snapshot) = play.see(stage) {
+        if let Some(mut snapshot) = play.see(stage) {
             play.carry_on(stage, &snapshot);
-            play.decide(stage, &snapshot);
+            play.decide(stage, &mut snapshot);
         }
         let now = play.now();
         forecast(&mut play.fleet, &play.policy, now);
@@ -102,11 +101,12 @@ struct Play {
     network: NetworkPlan,
     fleet: Fleet,
     ledger: NetworkLedgerSpec,
-    remediations: Vec<RunningRemediation>,
+    running: Vec<RunningRemediation>,
+    ended: Vec<Arc<NodeRemediation>>,
     attempts: BTreeMap<String, i32>,
     /// The guard that blocks each slot now.
     holds: BTreeMap<String, Guard>,
-    outages: Outages,
+    incidents: Incidents,
     /// The replicas whose outage has a page.
     paged: BTreeSet<String>,
     result: SimulationResult,
@@ -120,6 +120,10 @@ impl Play {
     fn now(&self) -> Now {
         let wall = self.result.begins_at.saturating_add_unsigned(self.at);
         Now { mono: Mono(EPOCH + self.at), wall: Wall(wall), server: Server(wall) }
+    }
+
+    fn list_journal(&self) -> Vec<Arc<NodeRemediation>> {
+        self.ended.iter().chain(self.running.iter().map(|running| &running.entry)).cloned().collect()
     }
 
     /// Polls all sources and evaluates the rules. Returns the snapshot for the decisions of this round.
@@ -144,9 +148,9 @@ impl Play {
             }
         }
         self.fleet.tick(mono);
-        let mut snapshot = PolicySnapshot::take(&self.fleet, &self.key, &[], self.now())?;
+        let mut snapshot = PolicySnapshot::take(&self.fleet, &self.key, &self.list_journal(), self.now())?;
         let (seen, now) = (Observations::of(&self.fleet, &snapshot, mono), self.now());
-        self.outages.observe(&mut snapshot, &seen, now);
+        self.incidents.observe(&mut snapshot, &seen, now);
         for target in &snapshot.targets {
             let health = &target.facts.health;
             let before = self.result.tracks.get(&target.facts.slot).and_then(|track| track.health_states.last());
@@ -168,139 +172,94 @@ impl Play {
 
     fn carry_on<S: Stage>(&mut self, stage: &mut S, snapshot: &PolicySnapshot) {
         let now = self.now();
-        let hours = Hours::of(&self.policy, now);
-        let mut remediations = std::mem::take(&mut self.remediations);
-        for running in &mut remediations {
-            if running.is_over() {
-                continue;
-            }
-            let target = snapshot.targets.iter().find(|target| target.facts.slot == running.slot);
-            let live = live(target, &list_serving(stage), &running.slot);
-            let (fleet, key) = (&self.fleet, &self.key);
-            let mut around = Surroundings {
-                policy: &self.policy,
-                ledger: &mut self.ledger,
-                snapshot,
-                live,
-                hours: &hours,
-                own: OWN,
-                now,
-                act: |pod: &str, step: Step| stage.act(pod, step),
-                see: |slot: &str, former: &str| {
-                    observe(fleet.scope(key, now), |scope| scope.find_successor(slot, former, false), None)
-                },
-            };
-            let before = running.phase;
-            running.go_on(&mut around);
-            if before != running.phase && running.phase.is_final() {
-                let what =
-                    What::Ended(running.order.step, running.attempt, running.phase, running.message.clone());
-                self.result.note(self.at, &running.slot, what);
+        let scope = self.fleet.scope(&self.key, now);
+        for running in &mut self.running {
+            let before = running.entry.phase();
+            running.go_on(&mut Surroundings { stage, ledger: &mut self.ledger, snapshot, scope, now });
+            let NodeRemediation { spec, status, .. } = &*running.entry;
+            if let Some(status) = status.as_ref().filter(|of| of.phase != before && of.phase.is_final()) {
+                let what = What::Ended(running.order.step, spec.attempt, status.phase, status.message.clone());
+                self.result.note(self.at, &spec.target.slot, what);
             }
         }
-        let recent =
-            |running: &RunningRemediation| running.ended_at.is_none_or(|at| now.server.0 - at < WITHDRAWN);
-        remediations.retain(|running| !running.is_over() || recent(running));
-        self.remediations = remediations;
+        for RunningRemediation { entry, .. } in self.running.extract_if(.., |running| running.is_over) {
+            let spec = &entry.spec;
+            self.ended
+                .retain(|of| of.spec.target.slot != spec.target.slot || of.spec.attempt + KEPT > spec.attempt);
+            self.ended.push(entry);
+        }
     }
 
-    /// Turns proposals into remediations while concurrency locks are free.
-    fn decide<S: Stage>(&mut self, stage: &mut S, snapshot: &PolicySnapshot) {
-        let now = self.now();
-        let hours = Hours::of(&self.policy, now);
-        let mut record = self.ledger.clone();
-        let pending = self.remediations.iter().filter(|running| running.phase == Phase::Pending);
-        record.seats.extend(pending.filter_map(|running| self.expected_lock(running)));
-        let mut round = DecisionContext::new(snapshot, US, record, hours, OWN, now);
-        let serving = list_serving(stage);
-        let (mut begun, mut refusals) = (false, BTreeMap::new());
+    /// Turns proposals into remediations, and notes the pages.
+    fn decide<S: Stage>(&mut self, stage: &mut S, snapshot: &mut PolicySnapshot) {
+        let (now, journal, mut record) = (self.now(), self.list_journal(), self.ledger.clone());
+        snapshot.note_journal(&journal, now);
+        snapshot.add_pending_locks(&mut record, &journal);
+        let mut round = DecisionContext::new(snapshot, US, record, Hours::of(&self.policy, now), OWN, now);
+        let (serving, before, mut decided) = (list_serving(stage), self.running.len(), Vec::new());
         for target in &snapshot.targets {
             let slot = &target.facts.slot;
-            let busy = |running: &RunningRemediation| {
-                running.slot == *slot && (!running.is_over() || running.phase == Phase::Withdrawn)
-            };
-            let has_replaced = |running: &RunningRemediation| {
-                (running.phase, running.order.step) == (Phase::Verifying, Step::Restart)
-                    && running.order.uid != target.facts.uid
-            };
-            let replacement = match self.remediations.iter().filter(|running| busy(running)).collect::<Vec<_>>()[..]
-            {
-                [] => None,
-                [only] if has_replaced(only) => {
-                    Some(TargetFacts { awaits_verification: true, ..target.facts.clone() })
-                }
-                _ => continue,
-            };
-            let live = live(Some(target), &serving, slot);
-            let facts =
-                Facts { target: replacement.as_ref().unwrap_or(&target.facts), ..round.facts(target, &live) };
-            match propose(&facts) {
-                Decision::Nothing => drop(self.holds.remove(slot)),
-                Decision::Refused(_) if replacement.is_some() => {}
+            let decide = || propose(&round.facts(target, &live(Some(target), &serving, slot)));
+            let found =
+                Decided::new(target, if target.is_to_decide() { decide() } else { Decision::Nothing }, None);
+            let held_by = self.holds.remove(slot);
+            match &found.decision {
+                Decision::Nothing => {}
                 Decision::Refused(refusal) => {
                     let track = self.result.tracks.entry(slot.clone()).or_default();
                     *track.held.entry(refusal.guard).or_default() += self.step;
-                    if self.holds.insert(slot.clone(), refusal.guard) != Some(refusal.guard) {
+                    self.holds.insert(slot.clone(), refusal.guard);
+                    if held_by != Some(refusal.guard) {
                         self.result.note(self.at, slot, What::Blocked(refusal.guard, refusal.held.why.clone()));
                     }
-                    refusals.insert(slot.as_str(), refusal.to_obstacle(&self.policy, &target.facts));
                 }
                 Decision::Proposed(proposal) => {
-                    self.holds.remove(slot);
-                    let attempt = self.attempts.entry(slot.clone()).or_default();
-                    *attempt += 1;
-                    let begins = RunningRemediation::new(
-                        &self.policy,
-                        (slot, &target.facts.uid),
-                        *attempt,
-                        proposal.step,
-                        now,
-                    );
-                    self.result.note(self.at, slot, What::Begun(begins.order.step, begins.attempt));
-                    round.lock(self.expected_lock(&begins));
-                    self.remediations.push(begins);
-                    begun = true;
+                    let attempt = self.begin(slot, proposal.step);
+                    let mut entry = entry(&self.policy, &target.facts, proposal, &About::default(), attempt, now);
+                    entry.metadata.uid.clone_from(&entry.metadata.name);
+                    entry.metadata.creation_timestamp = Some(now.wall.to_time());
+                    round.lock(snapshot.expected_lock(&entry));
+                    self.running.push(RunningRemediation::new(Arc::new(entry), now));
                 }
             }
+            decided.push(found);
         }
-        self.review_outages(snapshot, &refusals);
-        if begun {
+        self.note_pages(snapshot, &decided, &journal);
+        if self.running.len() > before {
             self.carry_on(stage, snapshot);
         }
     }
 
-    /// Notes each page about an outage as a step `page`. One about the whole policy counts for each of its targets.
-    fn review_outages(&mut self, snapshot: &PolicySnapshot, refusals: &BTreeMap<&str, Obstacle>) {
-        let (policy, now) = (&self.policy, self.now().mono);
-        let handling = |slot: &str| {
-            if self.remediations.iter().any(|running| running.slot == slot && !running.is_over()) {
-                Handling::Repairing
-            } else if ledger::record(&self.ledger, &policy.id.uid, slot, !policy.mode.acts()).paged {
-                Handling::Alerted
-            } else {
-                refusals.get(slot).copied().map_or(Handling::Nothing, Handling::Blocked)
-            }
-        };
-        self.outages.decide_pages(snapshot, handling, now);
-        self.paged.retain(|slot| self.outages.of(slot).is_some());
-        for (slot, outage) in self.outages.all() {
-            if outage.is_paged() && self.paged.insert(slot.to_owned()) {
-                let attempt = self.attempts.entry(slot.to_owned()).or_default();
-                *attempt += 1;
-                let message = outage.diagnosis.to_string();
-                self.result.note(self.at, slot, What::Begun(Step::Page, *attempt));
-                self.result.note(self.at, slot, What::Ended(Step::Page, *attempt, Phase::Succeeded, message));
-            }
-        }
+    /// Returns the number of the attempt.
+    fn begin(&mut self, slot: &str, step: Step) -> i32 {
+        let attempt = self.attempts.entry(slot.to_owned()).or_default();
+        *attempt += 1;
+        self.paged.extend((step == Step::Page).then(|| slot.to_owned()));
+        self.result.note(self.at, slot, What::Begun(step, *attempt));
+        *attempt
     }
 
-    fn expected_lock(&self, running: &RunningRemediation) -> Option<LedgerSeat> {
-        ledger::expected(&self.policy, &running.slot, running.order.step, running.reference(&self.policy))
+    /// Notes each page about an outage as a step `page`. One about the whole policy counts for each of its targets.
+    fn note_pages(
+        &mut self,
+        snapshot: &PolicySnapshot,
+        decided: &[Decided<'_>],
+        journal: &[Arc<NodeRemediation>],
+    ) {
+        let now = self.now();
+        let outages = self.incidents.review(snapshot, decided, (journal, journal), now).outages;
+        self.paged.retain(|slot| outages.of(slot).is_some());
+        let new = outages.all().filter(|(slot, outage)| outage.is_paged() && !self.paged.contains(*slot));
+        let new: Vec<_> = new.map(|(slot, outage)| (slot.to_owned(), outage.diagnosis.to_string())).collect();
+        for (slot, message) in new {
+            let attempt = self.begin(&slot, Step::Page);
+            self.result.note(self.at, &slot, What::Ended(Step::Page, attempt, Phase::Succeeded, message));
+        }
     }
 }
 
 /// The pods that serve, and how many of them are not terminating.
-fn list_serving(stage: &impl Stage) -> (BTreeMap<String, bool>, usize) {
+pub(super) fn list_serving(stage: &impl Stage) -> (BTreeMap<String, bool>, usize) {
     let pods = stage.pods().into_iter().filter(|pod| pod.serves);
     let stays: BTreeMap<_, _> = pods.map(|pod| (pod.name, !pod.terminating)).collect();
     let count = stays.values().filter(|stays| **stays).count();
@@ -308,7 +267,7 @@ fn list_serving(stage: &impl Stage) -> (BTreeMap<String, bool>, usize) {
 }
 
 /// The result of a live read: the data of the cache, and one Service that selects all pods of the stage.
-fn live(known: Option<&Target>, (stays, count): &(BTreeMap<String, bool>, usize), slot: &str) -> Live {
+pub(super) fn live(known: Option<&Target>, (stays, count): &(BTreeMap<String, bool>, usize), slot: &str) -> Live {
     let others = count - usize::from(stays.get(slot) == Some(&true));
     let service = ServiceFacts {
         name: "simulated".into(),

@@ -58,7 +58,7 @@ pub enum PodFacts {
 }
 
 impl PodFacts {
-    pub(crate) const fn present(&self) -> Option<&PodPresent> {
+    pub const fn present(&self) -> Option<&PodPresent> {
         if let Self::Present(pod) = self { Some(pod) } else { None }
     }
 

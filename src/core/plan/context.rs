@@ -71,7 +71,7 @@ impl<'a> DecisionContext<'a> {
 
     /// Decides from the cache. Most targets are healthy, and their facts are not gathered.
     pub fn propose(&self, target: &Target) -> Decision {
-        if target.may_need_a_step() { propose(&self.facts(target, &target.live)) } else { Decision::Nothing }
+        if target.is_to_decide() { propose(&self.facts(target, &target.live)) } else { Decision::Nothing }
     }
 
     /// The input of the decision about one target.
@@ -264,5 +264,10 @@ impl Target {
     /// Whether a step may be due: it is unhealthy, or out of rotation.
     pub fn may_need_a_step(&self) -> bool {
         may_need_a_step(&self.facts, &self.live.pod)
+    }
+
+    /// The same, unless a step is under way. A new pod may leave its Services while its restart is verified.
+    pub fn is_to_decide(&self) -> bool {
+        self.may_need_a_step() && (!self.under_way.holds_replica || self.facts.awaits_verification)
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     policy::{Key, Right},
     replica::Replica,
     signal::{Fault, Mono, Now, Server, Signal},
-    snapshot::{PolicySnapshot, Target},
+    snapshot::{PolicySnapshot, Target, UnderWay},
 };
 
 impl PolicySnapshot {
@@ -121,6 +121,7 @@ impl<'a> Shared<'a> {
                 .contains(&*replica.name)
                 .then(|| restart::results::find_recurrence(target))
                 .flatten(),
+            under_way: UnderWay::default(),
         }
     }
 

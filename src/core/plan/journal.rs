@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use mainstay_resources::{NodeRemediation, Phase, reported::RemediationReason};
+use mainstay_resources::{LedgerSeat, NetworkLedgerSpec, NodeRemediation, Phase, reported::RemediationReason};
 
 use crate::{
     facts::Blocked,
-    plan::{Guard, Step},
+    plan::{Guard, Step, ledger},
     signal::{Mono, Now, Server},
     snapshot::{PolicySnapshot, Target},
 };
@@ -20,7 +20,13 @@ const REST_AFTER_NO: u64 = 3_600_000;
 impl PolicySnapshot {
     /// Gives the targets the facts that only a new decision needs: a remediation that runs is not held to them.
     pub fn note_journal(&mut self, journal: &[Arc<NodeRemediation>], now: Now) {
+        let running: Vec<_> = journal.iter().filter(|entry| !entry.phase().is_final()).collect();
         for target in &mut self.targets {
+            for entry in running.iter().filter(|entry| entry.spec.target.slot == target.facts.slot) {
+                target.under_way.has_any = true;
+                target.under_way.holds_replica |= !Step::of(&entry.spec.action).resizes();
+                target.under_way.awaits_approval |= entry.phase() == Phase::AwaitingApproval;
+            }
             target.facts.stopped = stopped(journal, target);
             if target.may_need_a_step() {
                 let blocked = |step| Some((step, withdrawn(journal, target, step, now)?));
@@ -28,6 +34,38 @@ impl PolicySnapshot {
                 target.facts.awaits_verification = awaits_verification(journal, target);
             }
         }
+    }
+
+    /// Counts pending entries as if they had their concurrency lock, so that 500 breaches do not create 500 entries.
+    pub fn add_pending_locks(&self, ledger: &mut NetworkLedgerSpec, journal: &[Arc<NodeRemediation>]) {
+        let namespace = &self.policy.id.namespace;
+        for entry in journal {
+            let slot = &entry.spec.target.slot;
+            let step = Step::of(&entry.spec.action);
+            let is_alike = |lock: &LedgerSeat| {
+                if step.resizes() { Step::of_lock(lock) == Some(step) } else { ledger::holds_its_slot(lock) }
+            };
+            let mut locks = ledger.seats.iter().filter(|lock| is_alike(lock));
+            let known = locks.any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
+            let waits = match entry.phase() {
+                Phase::Pending => true,
+                // A rotation that waits for approval does not block others.
+                Phase::AwaitingApproval => !step.is_a_rotation(),
+                _ => false,
+            };
+            if waits
+                && !known
+                && let Some(lock) = self.expected_lock(entry)
+            {
+                ledger.seats.push(lock);
+            }
+        }
+    }
+
+    /// The concurrency lock that an entry will take.
+    pub fn expected_lock(&self, entry: &NodeRemediation) -> Option<LedgerSeat> {
+        let step = Step::of(&entry.spec.action);
+        ledger::expected(&self.policy, &entry.spec.target.slot, step, entry.reference())
     }
 }
 

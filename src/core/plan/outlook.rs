@@ -59,8 +59,17 @@ pub struct Decided<'a> {
     pub decision: Decision,
     /// For a target that does not work.
     pub outlook: Option<Outlook>,
-    /// Whether its slot has a running remediation.
-    pub acting: bool,
-    /// Whether that remediation waits for approval.
-    pub asked: bool,
+}
+
+impl<'a> Decided<'a> {
+    /// While a step is under way, nothing is said of what blocks the next.
+    pub fn new(target: &'a Target, decision: Decision, outlook: Option<Outlook>) -> Self {
+        let is_early = target.under_way.holds_replica && matches!(decision, Decision::Refused(_));
+        Self { target, decision: if is_early { Decision::Nothing } else { decision }, outlook }
+    }
+
+    /// Whether a step is under way for its replica, or has just been decided.
+    pub const fn is_acting(&self) -> bool {
+        self.target.under_way.has_any || matches!(self.decision, Decision::Proposed(_))
+    }
 }

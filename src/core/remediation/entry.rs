@@ -1,6 +1,9 @@
 //! The journal entry of an attempt, and its name, which is the same for every process that decides on the same attempt.
 
-use mainstay_resources::{Action, MAINSTAY, NodeRemediation, NodeRemediationSpec, PageAction, TargetIdentity};
+use mainstay_resources::{
+    Action, MAINSTAY, NodeRemediation, NodeRemediationSpec, NodeRemediationStatus, OtherFields, PageAction,
+    TargetIdentity, Time, Transition,
+};
 use sha2::{Digest, Sha256};
 
 use crate::{
@@ -8,12 +11,14 @@ use crate::{
     facts::{GroupFacts, Plan, TargetFacts},
     plan::{Proposal, Step, steps::About},
     policy::Policy,
-    signal::{Mono, Now},
+    signal::{Mono, Now, Server},
 };
 
 /// Kubernetes' limit for names that are used as labels.
 const LONGEST_NAME: usize = 63;
 const HASH: usize = 10;
+/// Bounds the timeline. A remediation has fewer changes of phase.
+const MOST_TRANSITIONS: usize = 32;
 
 /// The journal entry of an attempt. A second process with the same decision writes the same name.
 pub fn entry(
@@ -73,6 +78,25 @@ pub fn entry(
             .collect(),
     );
     object
+}
+
+/// The status of a remediation after a change that the executor has asked for.
+pub fn status_after(object: &NodeRemediation, entry: &super::Entry, now: Server) -> NodeRemediationStatus {
+    let mut status = object.status.clone().unwrap_or_default();
+    if status.timeline.len() < MOST_TRANSITIONS {
+        let (at, reason) = (Time(now.timestamp()), entry.reason.clone());
+        status.timeline.push(Transition { phase: entry.phase, at, reason, other: OtherFields::default() });
+    }
+    NodeRemediationStatus {
+        phase: entry.phase,
+        reason: entry.reason.clone(),
+        message: entry.message.clone(),
+        deadline: entry.deadline.or(status.deadline),
+        acted_at: entry.acted_at.or(status.acted_at),
+        stage: entry.stage.or(status.stage),
+        replacement: if entry.replacement.is_empty() { status.replacement } else { entry.replacement.clone() },
+        ..status
+    }
 }
 
 /// The action of a step on a replica; `None` for an alert, and for a step that the policy does not have.

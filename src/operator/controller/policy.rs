@@ -136,7 +136,7 @@ fn without_api_server<'a>(snapshot: &'a PolicySnapshot, why: &str) -> Vec<Decide
         } else {
             Decision::Nothing
         };
-        Decided { target, decision, outlook: None, acting: false, asked: false }
+        Decided { target, decision, outlook: None }
     });
     decided.collect()
 }
@@ -157,23 +157,14 @@ async fn decide<'a>(
     } else {
         NetworkLedgerSpec::default()
     };
-    add_pending_locks(&mut ledger, snapshot, journal);
+    snapshot.add_pending_locks(&mut ledger, journal);
 
     let hours = Hours::of(&snapshot.policy, now);
     let mut round = DecisionContext::new(snapshot, &ctx.installation.name, ledger, hours, ctx.own_facts(), now);
-    let under_way = || journal.iter().filter(|entry| !entry.phase().is_final());
-    let (resizes, others): (Vec<_>, Vec<_>) = under_way().partition(|of| Step::of(&of.spec.action).resizes());
-    let open: BTreeSet<&str> = others.iter().map(|entry| entry.spec.target.slot.as_str()).collect();
-    let asked: BTreeSet<&str> = under_way()
-        .filter(|entry| entry.phase() == Phase::AwaitingApproval)
-        .map(|entry| entry.spec.target.slot.as_str())
-        .collect();
     let (mut decided, mut others) = (Vec::new(), Others::default());
     let (mut again, mut outlooks) = (TICK, 0);
     for target in &snapshot.targets {
-        let open = open.contains(target.facts.slot.as_str());
-        let is_busy = open && !target.facts.awaits_verification;
-        let mut decision = if is_busy { Decision::Nothing } else { round.propose(target) };
+        let mut decision = round.propose(target);
         if let Decision::Proposed(proposal) = &decision {
             match begin(ctx, target, proposal, journal, &round, &mut others, now).await {
                 // Counts against the later targets of this round, although it has no concurrency lock yet.
@@ -196,18 +187,11 @@ async fn decide<'a>(
         if let Decision::Refused(refusal) = &decision {
             report::refusal(&ctx.metrics, refusal.guard);
             again = again.min(retry_after(refusal, target, now.mono));
-            // Its status shows the restart that is under way.
-            if open {
-                decision = Decision::Nothing;
-            }
         }
-        let is_resized = resizes.iter().any(|entry| entry.spec.target.slot == target.facts.slot);
-        let acting = open || is_resized || matches!(&decision, Decision::Proposed(_));
-        let asked = asked.contains(target.facts.slot.as_str());
         let is_described = target.facts.outage.diagnosis.is_some() && outlooks < MOST_OUTLOOKS;
         outlooks += usize::from(is_described);
         let outlook = is_described.then(|| Outlook::of(&round.facts(target, &target.live)));
-        decided.push(Decided { target, decision, outlook, acting, asked });
+        decided.push(Decided::new(target, decision, outlook));
     }
     Ok((decided, again))
 }
@@ -263,12 +247,12 @@ async fn begin(
             journal::Created::New(object) => {
                 // Its watch queues it.
                 report::proposed(&object, proposal.step);
-                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
+                return Ok(Begun::Yes(snapshot.expected_lock(&object)));
             }
             journal::Created::Exists(object) if object.phase().is_final() => {}
             journal::Created::Exists(object) => {
                 ctx.queues.remediations.push(key_of(&object.metadata), ctx.clock.mono());
-                return Ok(Begun::Yes(expected_lock(snapshot, &object)));
+                return Ok(Begun::Yes(snapshot.expected_lock(&object)));
             }
         }
     }
@@ -371,39 +355,6 @@ pub(super) fn journal_of(ctx: &Context, snapshot: &PolicySnapshot) -> Vec<Arc<No
     all.into_iter()
         .filter(|entry| entry.metadata.namespace.as_deref() == Some(&id.namespace) && entry.serves(id))
         .collect()
-}
-
-/// Counts pending entries as if they had their concurrency lock, so that 500 breaches do not create 500 entries.
-fn add_pending_locks(ledger: &mut NetworkLedgerSpec, snapshot: &PolicySnapshot, journal: &[Arc<NodeRemediation>]) {
-    let namespace = &snapshot.policy.id.namespace;
-    for entry in journal {
-        let slot = &entry.spec.target.slot;
-        let step = Step::of(&entry.spec.action);
-        let is_alike = |lock: &LedgerSeat| {
-            if step.resizes() { Step::of_lock(lock) == Some(step) } else { plan::ledger::holds_its_slot(lock) }
-        };
-        let mut locks = ledger.seats.iter().filter(|lock| is_alike(lock));
-        let known = locks.any(|lock| lock.policy.namespace == *namespace && lock.slot == *slot);
-        let waits = match entry.phase() {
-            Phase::Pending => true,
-
-            // A rotation that waits for approval does not block others.
-            Phase::AwaitingApproval => !step.is_a_rotation(),
-            _ => false,
-        };
-        if waits
-            && !known
-            && let Some(lock) = expected_lock(snapshot, entry)
-        {
-            ledger.seats.push(lock);
-        }
-    }
-}
-
-/// The concurrency lock that an entry will take.
-fn expected_lock(snapshot: &PolicySnapshot, entry: &NodeRemediation) -> Option<LedgerSeat> {
-    let step = Step::of(&entry.spec.action);
-    plan::ledger::expected(&snapshot.policy, &entry.spec.target.slot, step, report::reference(entry))
 }
 
 /// Deletes old entries; keeps the last 10 of each slot, its last of each step that later pods need too, and everything younger than 7 days.

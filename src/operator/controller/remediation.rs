@@ -192,7 +192,7 @@ impl<'a> RunningRemediation<'a> {
         snapshot.targets.iter_mut().for_each(|target| target.facts.by_hand = spec.by_hand());
         let ask = snapshot.lock_request(
             &ctx.installation.name,
-            report::reference(&self.object),
+            self.object.reference(),
             &self.claim(),
             self.order.within,
             ctx.now(),

@@ -19,8 +19,8 @@ const LENGTH: u64 = 1_200;
 /// The simulation decides every 5 s, and its polls take no time.
 const TOLERANCE: u64 = 20;
 
-/// The seconds from the fault to the first re-routing and the first restart, and whether there is a page.
-fn simulate(policy: Policy, name: &str, pods: usize) -> ([Option<u64>; 2], bool) {
+/// The seconds from the fault to the first re-routing and the first restart; whether there is a page; and the number of restarts.
+fn simulate(policy: Policy, name: &str, pods: usize) -> ([Option<u64>; 2], (bool, u32)) {
     let drill = drill::resized_scenario(name, pods, Duration::from_secs(LEAD + LENGTH)).unwrap();
     let allowed_namespaces = vec![policy.id.namespace.clone()];
     let network = NetworkPlan { allowed_namespaces, ..simulation::synthetic_network(&policy) };
@@ -30,7 +30,9 @@ fn simulate(policy: Policy, name: &str, pods: usize) -> ([Option<u64>; 2], bool)
         let begun = result.events.iter().find(|event| matches!(event.what, What::Begun(of, _) if of == step));
         begun.map(|event| (event.at / 1000).checked_sub(LEAD).expect("no step before the fault"))
     };
-    ([first(Step::Reroute), first(Step::Restart)], first(Step::Page).is_some())
+    let restarts =
+        result.events.iter().filter(|event| matches!(event.what, What::Begun(Step::Restart, _))).count();
+    ([first(Step::Reroute), first(Step::Restart)], (first(Step::Page).is_some(), restarts.try_into().unwrap()))
 }
 
 #[test]
@@ -41,11 +43,12 @@ fn simulation_and_operator_take_the_same_steps() {
     let drills: Vec<_> = cases.iter().map(|case| resize(case).unwrap()).collect();
     let mut differences = Vec::new();
     let compare = |index: usize, report: Result<Report, DemoError>| {
-        let ((name, pods), Report { times, pages, .. }) = (cases[index], report?);
+        let ((name, pods), Report { times, pages, restarts, .. }) = (cases[index], report?);
         // The alert about a halt is the Network's, and `simulate` shows a policy.
         let is_paged = pages.iter().any(|page| page.cause.as_deref() != Some("ChainHalted"));
         let policy = testing::policy("p", Family::CometBFT, &json!({"notify": ["oncall"]}));
-        let (real, simulated) = (([times.reroute, times.restart], is_paged), simulate(policy, name, pods));
+        let (real, simulated) =
+            (([times.reroute, times.restart], (is_paged, restarts)), simulate(policy, name, pods));
         let is_close = |(real, simulated): (Option<u64>, Option<u64>)| match real.zip(simulated) {
             // A restart takes longer in a drill, where a hung process uses up its grace period.
             Some((real, _)) if times.restart.is_some_and(|restart| real > restart) => true,

@@ -38,7 +38,7 @@ pub use mainstay_core::plan::Decided;
 pub use network::{invalid_network, network, network_owner};
 pub use outages::observe;
 pub use policy::{not_evaluated, policy};
-pub use remediation::{journal_status, labels, proposed, reference, transition};
+pub use remediation::{journal_status, labels, proposed, transition};
 pub use step_texts::current_page;
 
 pub use unreadable::{unreadable_group, unreadable_network, unreadable_policy};

@@ -43,9 +43,9 @@ const BLIND: &str = "the health of most targets is unknown: check the telemetry 
 /// The counts and the targets that are not healthy.
 fn policy_status(snapshot: &PolicySnapshot, decided: &[Decided<'_>], now: Now) -> NodeHealthPolicyStatus {
     let mut counts = Counts::default();
-    for Decided { target, acting, .. } in decided {
+    for decided @ Decided { target, .. } in decided {
         counts.targets += 1;
-        counts.acting += i32::from(*acting);
+        counts.acting += i32::from(decided.is_acting());
         match target.facts.health.kind {
             HealthState::Healthy => counts.healthy += 1,
             HealthState::Suspect => counts.suspect += 1,
@@ -105,8 +105,12 @@ fn target_status(decided: &Decided<'_>, pod_kind: PodKind, now: Now) -> TargetSt
     };
     match &decided.decision {
         Decision::Nothing => {
-            if decided.acting {
-                let next = if decided.asked { TargetStatus::AWAITS_APPROVAL } else { TargetStatus::UNDER_WAY };
+            if decided.is_acting() {
+                let next = if decided.target.under_way.awaits_approval {
+                    TargetStatus::AWAITS_APPROVAL
+                } else {
+                    TargetStatus::UNDER_WAY
+                };
                 next.clone_into(&mut status.next);
             }
         }

@@ -2,18 +2,17 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use kube::Resource;
 use mainstay_core::{
     plan::{
         Step,
         steps::{Verification, acted_at},
     },
-    remediation::Entry,
+    remediation::{Entry, entry::status_after},
     signal::{Now, Server, text::line},
 };
 use mainstay_resources::reported::{AlertLabel, RemediationReason};
-use mainstay_resources::{NodeRemediation, NodeRemediationStatus, OtherFields, Phase, RemediationRef, Transition};
+use mainstay_resources::{NodeRemediation, NodeRemediationStatus, Phase};
 
 use super::alert_labels;
 use super::writer::{Report, Subject};
@@ -26,29 +25,12 @@ use crate::{
 
 /// Milliseconds.
 const ROTATES_WITHIN: u64 = 30_000;
-/// Maximum length of the timeline; a remediation has fewer phase changes.
-const MOST_TRANSITIONS: usize = 32;
 const MOST_TEXT: usize = 1024;
 
 /// The status after a journal entry.
 pub fn journal_status(object: &NodeRemediation, entry: &Entry, now: Server) -> NodeRemediationStatus {
-    let mut status = object.status.clone().unwrap_or_default();
-    if status.timeline.len() < MOST_TRANSITIONS {
-        let (at, reason) = (Time(now.timestamp()), entry.reason.clone());
-        status.timeline.push(Transition { phase: entry.phase, at, reason, other: OtherFields::default() });
-    }
-    NodeRemediationStatus {
-        phase: entry.phase,
-        reason: entry.reason.clone(),
-        message: line(&explain(object, entry)).chars().take(MOST_TEXT).collect(),
-        deadline: entry.deadline.or(status.deadline),
-        acted_at: entry.acted_at.or(status.acted_at),
-        stage: entry.stage.or(status.stage),
-        replacement: if entry.replacement.is_empty() { status.replacement } else { entry.replacement.clone() },
-        other_pods: status.other_pods,
-        timeline: status.timeline,
-        other: status.other,
-    }
+    let message = line(&explain(object, entry)).chars().take(MOST_TEXT).collect();
+    NodeRemediationStatus { message, ..status_after(object, entry, now) }
 }
 
 /// A step that is not taken yet, or only as a dry run, says what it would change.
@@ -177,14 +159,6 @@ pub fn labels(object: &NodeRemediation) -> BTreeMap<String, String> {
         (AlertLabel::Pod, spec.target.pod.clone()),
         (AlertLabel::Slot, spec.target.slot.clone()),
     ])
-}
-
-pub fn reference(object: &NodeRemediation) -> RemediationRef {
-    RemediationRef {
-        namespace: object.metadata.namespace.clone().unwrap_or_default(),
-        name: object.metadata.name.clone().unwrap_or_default(),
-        uid: object.metadata.uid.clone().unwrap_or_default(),
-    }
 }
 
 pub(super) fn action(object: &NodeRemediation) -> &'static str {
