@@ -247,6 +247,8 @@ mod tests {
     use super::*;
     use crate::incident::testing::{Answer, Bench};
 
+    const NONE: [&str; 0] = [];
+
     /// A step on `node-0` that entered this phase so many seconds ago.
     fn step(bench: &Bench, action: &Value, (phase, reason): (&str, &str), seconds: i64) -> Arc<NodeRemediation> {
         let at = jiff::Timestamp::from_millisecond(bench.now().server.0 - seconds * 1_000).unwrap();
@@ -267,7 +269,7 @@ mod tests {
     }
 
     fn restart() -> Value {
-        json!({"restart": {"method": "Evict", "within": "10m", "clear": "10s"}})
+        json!({"restart": {"method": "Eviction", "within": "10m", "clear": "10s"}})
     }
 
     /// Reviews the bench with this journal, and names the alerts that should be open.
@@ -294,19 +296,19 @@ mod tests {
     #[test]
     fn page_of_a_step_is_that_of_its_outage_and_outlasts_its_remediation() {
         let mut bench = hung();
-        assert!(review(&mut bench, &[]).is_empty());
+        assert_eq!(review(&mut bench, &[]), NONE);
         let delivered = step(&bench, &page(), ("Succeeded", "Delivered"), 1);
         assert_eq!(review(&mut bench, &[delivered]), ["replica"]);
         assert_eq!(review(&mut bench, &[]), ["replica"]);
         bench.run(100, |_| Answer::Well);
-        assert!(review(&mut bench, &[]).is_empty());
+        assert_eq!(review(&mut bench, &[]), NONE);
     }
 
     #[test]
     fn page_from_before_the_outage_does_not_stand_for_it() {
         let mut bench = hung();
         let earlier = step(&bench, &page(), ("Succeeded", "Delivered"), 600);
-        assert!(review(&mut bench, &[earlier]).is_empty());
+        assert_eq!(review(&mut bench, &[earlier]), NONE);
     }
 
     #[test]
@@ -315,7 +317,7 @@ mod tests {
         let [asked, approved] =
             ["AwaitingApproval", "Acting"].map(|phase| step(&bench, &restart(), (phase, ""), 1));
         assert_eq!(review(&mut bench, &[asked]), ["step"]);
-        assert!(review(&mut bench, &[approved]).is_empty());
+        assert_eq!(review(&mut bench, &[approved]), NONE);
     }
 
     #[test]

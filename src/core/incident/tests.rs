@@ -178,7 +178,7 @@ fn download_in_an_init_container_is_a_message_and_the_node_then_has_its_warm_up(
     assert_eq!(bench.run(3_600, |_| Silent), None);
     assert_eq!(bench.outage().page, Page::Notice);
     bench.pods[0].waiting_reason.clear();
-    bench.pods[0].running_since = Some(bench.now().server.plus(5_000));
+    bench.pods[0].running_since = Some(bench.now().server);
     assert_eq!(bench.run(400, |_| Silent), Some(295));
 }
 
