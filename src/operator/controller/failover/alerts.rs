@@ -120,13 +120,15 @@ pub fn update(
         notice: Notice { title: after(&who, &notice.title), ..notice },
     };
     notifier.sync(&owner, notices.into_iter().map(alert).collect(), |_| false, now.wall.timestamp());
-    // Other alerts of a former leader may only not have been found again yet.
+    notifier.end_unconfirmed(&owner, |key| !is_disproved(find_kind(key), status, memory), now.wall.timestamp());
+}
+
+/// Whether the alert of a former leader is over. One of another kind may only not have been found again yet.
+fn is_disproved(kind: &str, status: &Result<Status, Failed>, memory: &Watched) -> bool {
     let signs = memory.silent_since.is_none() && memory.signatures.are_on_chain == Some(true);
-    notifier.end_unconfirmed(
-        &owner,
-        |key| !signs || find_kind(key) != FailoverAlertKind::Silent.name(),
-        now.wall.timestamp(),
-    );
+    let has_arbiter = status.as_ref().is_ok_and(|status| status.state != State::ArbiterUnreachable);
+    (signs && kind == FailoverAlertKind::Silent.name())
+        || (has_arbiter && kind == FailoverAlertKind::ArbiterUnreachable.name())
 }
 
 /// A signer that commits do not renew needs the API server to reserve heights, and stops when that is away. Returns when to look again.
@@ -442,6 +444,13 @@ mod tests {
             },
         );
         assert_eq!(pages, ["", "ArbiterUnreachable", "ArbiterUnreachable", "", "Silent"]);
+    }
+
+    #[test]
+    fn inherited_page_about_the_arbiter_ends_with_its_first_answer() {
+        let ends = |kind, state| is_disproved(kind, &Ok(Status::new(state, "")), &Watched::default());
+        assert!(ends("ArbiterUnreachable", State::Passed), "it would hold back the page about a silence");
+        assert!(!ends("ArbiterUnreachable", State::ArbiterUnreachable) && !ends("Silent", State::Passed));
     }
 
     #[test]
