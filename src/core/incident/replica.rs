@@ -64,7 +64,6 @@ pub struct Outage {
     pub(super) is_unreliable: bool,
     /// Whether it crashes again and again, and no step of its policy can end that.
     pub(super) crashes_in_vain: bool,
-
     /// Whether it starts or catches up.
     pub progresses: bool,
     /// The uid of its pod, if that has outages again and again.
@@ -72,7 +71,6 @@ pub struct Outage {
     /// The Kubernetes node of a pod that does not answer.
     #[serde(skip)]
     pub(super) silent_on: Option<String>,
-
     /// Whether it had no pod during a repair, so that it was not scaled away.
     pub(super) was_repaired: bool,
     /// Whether the wait for its step has stood still for a time in which no leader watched it.
@@ -104,7 +102,6 @@ impl Outage {
         Self {
             incident: String::new(),
             since,
-
             page: Page::NotDue,
             handling: Handling::Nothing,
             is_one_of_many: false,
@@ -122,11 +119,9 @@ impl Outage {
             has_lost_enough: true,
             is_unreliable: false,
             crashes_in_vain: false,
-
             progresses: false,
             repetition: None,
             silent_on: None,
-
             was_repaired: false,
             has_gap: false,
             last_seen_run: None,
